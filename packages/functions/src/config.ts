@@ -140,10 +140,15 @@ export const callerLinksPerPeerMax = 8;
 export const answersDeadlineMs = 1_000;
 
 /**
- * How many bytes of streamed items may be in flight or unread, for each call and direction. One
+ * How many bytes of streamed items may be in flight or unread at first, for each call and direction. One
  * further item of any size is allowed. This is enough for 1 GB/s at a round-trip time of 1 ms.
  */
 export const itemsWindowBytes = 1024 * 1024;
+/**
+ * The window of a streamed output grows to this many bytes, as a stream has by default, while its link has room. On a full
+ * link it does not, because the answers to the caller's other calls wait behind the items.
+ */
+export const outputWindowBytesMax = 4 * 1024 * 1024;
 /**
  * The window of a streamed input once a quarter of `inputBytesMax` is in use, in bytes. The windows of 4,096 calls then fit
  * into the rest.

@@ -1,7 +1,7 @@
 import type { Schema, SchemaOption } from "@mosaik/primitives";
 import { BoundedQueue, holdStream, isAsyncIterable, readSource } from "@mosaik/primitives/internal";
-import { itemCost, ReceiveCredit, SendCredit } from "@mosaik/transport/internal";
-import { itemsWindowBytes, valueBytesMax } from "./config.ts";
+import { itemCost, ReceiveCredit } from "@mosaik/transport/internal";
+import { itemsWindowBytes, outputWindowBytesMax, valueBytesMax } from "./config.ts";
 
 const brand = Symbol.for("mosaik.items");
 
@@ -71,7 +71,9 @@ export class ItemSender {
   readonly #source: AsyncIterable<unknown>;
   #iterator: AsyncIterator<unknown> | undefined;
   readonly #send: (item: unknown) => number;
-  readonly #credit = new SendCredit(itemsWindowBytes);
+  #window = itemsWindowBytes;
+  /** The cost of the sent items whose credit has not been returned yet. */
+  #outstanding: number;
   #isStopped = false;
   #onCredit: (() => void) | undefined;
   readonly #stopped = Promise.withResolvers<void>();
@@ -92,7 +94,7 @@ export class ItemSender {
   ) {
     this.#source = source;
     // The part of the window that the other end has not granted yet counts as outstanding.
-    this.#credit.spend(itemsWindowBytes - credit);
+    this.#outstanding = itemsWindowBytes - credit;
     this.#send = send;
     this.#sent = this.#sendAll().then(
       () => end(),
@@ -111,9 +113,14 @@ export class ItemSender {
   /**
    * Adds credit that the other end has returned. Credit beyond the window would let it fill this
    * end's memory.
+   *
+   * @param wantedWindow - The window doubles or halves with each round trip until it has this many bytes.
    */
-  addCredit(bytes: number): void {
-    this.#credit.restore(Math.min(bytes, this.#credit.outstanding));
+  addCredit(bytes: number, wantedWindow = itemsWindowBytes): void {
+    const returned = Math.min(bytes, this.#outstanding);
+    this.#outstanding -= returned;
+    const grown = Math.min(this.#window + returned, wantedWindow);
+    this.#window = Math.max(grown, this.#window - returned / 2);
     this.#onCredit?.();
   }
 
@@ -147,14 +154,15 @@ export class ItemSender {
   async #sendAll(): Promise<void> {
     while (!this.#isStopped) {
       // The size of an item is unknown until it has been read, so any credit is enough for one.
-      if (!this.#credit.allows(1)) {
+      if (this.#outstanding >= this.#window) {
         await this.#awaitCredit();
         continue;
       }
       this.#iterator ??= readSource(this.#source);
       const next = await this.#iterator.next();
       if (next.done || this.#isStopped) return;
-      this.#credit.spend(itemCost(this.#send(next.value)));
+      const bytes = this.#send(next.value);
+      this.#outstanding += itemCost(bytes);
     }
   }
 }
@@ -176,21 +184,29 @@ export class ItemReceiver implements AsyncIterableIterator<unknown> {
   readonly #decode: (bytes: Uint8Array) => unknown;
   readonly #returnCredit: (bytes: number) => void;
   readonly #stop: () => void;
-  readonly #window: SharedWindow;
+  readonly #window: SharedWindow | undefined;
   readonly #credit: ReceiveCredit;
-  readonly #waiting = new BoundedQueue<Uint8Array>(itemsWindowBytes / itemCost(0) + 1);
+  readonly #waiting = new BoundedQueue<Uint8Array>(outputWindowBytesMax / itemCost(0) + 1);
   readonly #readers: PendingNext[] = [];
   #end: { readonly error?: unknown } | undefined;
 
-  /** `stop` is called if the application stops reading before the end. */
+  /**
+   * @param stop - Called if the application stops reading before the end.
+   * @param window - The window of a streamed input. An output has the window that its caller has announced.
+   */
   constructor(
     decode: (bytes: Uint8Array) => unknown,
     returnCredit: (bytes: number) => void,
     stop: () => void,
-    window: SharedWindow = { bytes: itemsWindowBytes },
+    window?: SharedWindow,
   ) {
     this.#window = window;
-    this.#credit = new ReceiveCredit(window.bytes, valueBytesMax);
+    // The credit for an output returns in steps that suit its smallest window, because the handler decides on the growth.
+    const growthBytes = window ? 0 : outputWindowBytesMax - itemsWindowBytes;
+    this.#credit = new ReceiveCredit(
+      window?.bytes ?? itemsWindowBytes,
+      growthBytes + valueBytesMax,
+    );
     this.#decode = decode;
     this.#returnCredit = returnCredit;
     this.#stop = stop;
@@ -248,7 +264,7 @@ export class ItemReceiver implements AsyncIterableIterator<unknown> {
         this.#end = {}; // an iterator throws once
       } else reader?.resolve({ done: true, value: undefined });
     }
-    this.#window.onUnread?.(this.#credit.waiting);
+    this.#window?.onUnread?.(this.#credit.waiting);
   }
 
   #deliver(bytes: Uint8Array, reader: PendingNext | undefined): void {

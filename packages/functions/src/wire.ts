@@ -2,7 +2,7 @@ import { defineMessage } from "@mosaik/primitives";
 import { defineProtocol, type Link } from "@mosaik/transport";
 import { frameHeaderBytes, frameLength } from "@mosaik/transport/internal";
 import * as v from "valibot";
-import { functionsPerLinkMax, valueBytesMax } from "./config.ts";
+import { functionsPerLinkMax, itemsWindowBytes, valueBytesMax } from "./config.ts";
 import { type CallFrame, decodeCallFrame, frameOverheadBytes } from "./frames.ts";
 
 const bytes = (min: number, max: number) =>
@@ -18,6 +18,9 @@ const Hello = v.object({
   entry: bytes(1, 32 * 1024),
   // COMPAT(489184b8b): it does not send this, and closes the link at a `finishing` message.
   readsFinishing: v.optional(v.literal(true)),
+  /** How many bytes of a streamed output may be in flight or unread. */
+  // COMPAT(489184b8b): it does not send this, and closes the link at more than `itemsWindowBytes`.
+  outputWindow: v.optional(v.pipe(v.number(), v.integer(), v.minValue(itemsWindowBytes))),
 });
 
 const formName = v.pipe(v.string(), v.maxLength(64));

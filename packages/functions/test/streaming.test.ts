@@ -68,6 +68,44 @@ describe("streamed values", () => {
     }),
   );
 
+  it("fill a distant link, and wait at a window of 4 MiB when their reader stops", () =>
+    inCluster(
+      async (cluster) => {
+        const { caller, server } = await start(cluster);
+        let produced = 0;
+        server.functions.serve(Texts, async function* () {
+          for (; produced < 400; produced++) yield "x".repeat(64 * 1024);
+        });
+        const texts = (await caller.functions.call(Texts))[Symbol.asyncIterator]();
+        // The windows of the connection and of the call grow meanwhile.
+        for (let read = 0; read < 160; read++) await texts.next();
+        const startMs = cluster.world.elapsedMs;
+        for (let read = 0; read < 160; read++) await texts.next();
+        // A window of 1 MiB would need ten round trips.
+        expect(cluster.world.elapsedMs - startMs).toBeLessThan(5 * 150);
+        await cluster.sleep(5_000);
+        expect(produced - 320).toBeGreaterThan(48);
+        expect(produced - 320).toBeLessThanOrEqual(64);
+        expect(await collect({ [Symbol.asyncIterator]: () => texts })).toHaveLength(80);
+      },
+      { latencyMs: [75, 75] },
+    ));
+
+  it("keep a window of 1 MiB on a slow link, where other answers wait behind them", () =>
+    inCluster(
+      async (cluster) => {
+        const { caller, server } = await start(cluster);
+        let [produced, read, mostAhead] = [0, 0, 0];
+        server.functions.serve(Texts, async function* () {
+          for (; produced < 100; produced++) yield "x".repeat(64 * 1024);
+        });
+        for await (const _ of await caller.functions.call(Texts))
+          mostAhead = Math.max(mostAhead, produced - read++);
+        expect([read, mostAhead]).toEqual([100, 15]);
+      },
+      { latencyMs: [10, 10], bytesPerSecond: 1_250_000 },
+    ));
+
   it("end with the error of their handler, after the items before it", () =>
     inCluster(async (cluster) => {
       const { caller, server } = await start(cluster);

@@ -7,6 +7,7 @@ import {
   type FunctionsEnvironment,
   functionsPerLinkMax,
   idleLinkMs,
+  outputWindowBytesMax,
   silenceMaxMs,
   successorGraceMs,
 } from "../config.ts";
@@ -150,7 +151,12 @@ export class OpenLink implements LinkListener<FunctionMessage> {
   greet(): void {
     this.#link.listen(this);
     const entry = this.#environment.discovery.signedEntry;
-    this.#link.send({ kind: "hello", entry, readsFinishing: true });
+    this.#link.send({
+      kind: "hello",
+      entry,
+      readsFinishing: true,
+      outputWindow: outputWindowBytesMax,
+    });
   }
 
   /** True if the handler has said that it reads this input in its packed form. */

@@ -3,7 +3,13 @@ import { decodeId, encodeId, type PeerId } from "@mosaik/primitives";
 import { invariant, type PackedForm } from "@mosaik/primitives/internal";
 import type { LinkListener, ServiceContext } from "@mosaik/transport";
 import type { Caller } from "../caller/caller.ts";
-import { answersBytesMax, functionsPerLinkMax, silenceMaxMs } from "../config.ts";
+import {
+  answersBytesMax,
+  functionsPerLinkMax,
+  itemsWindowBytes,
+  outputWindowBytesMax,
+  silenceMaxMs,
+} from "../config.ts";
 import type { FunctionId } from "../define-function.ts";
 import { type FunctionForms, inputKey } from "../forms.ts";
 import { FrameWriter } from "../frame-writer.ts";
@@ -39,6 +45,8 @@ export class CallerLink implements LinkListener<FunctionMessage> {
   #latestDeadline = Number.NEGATIVE_INFINITY;
   #clockToldAt = Number.NEGATIVE_INFINITY;
   #readsFinishing = false;
+  /** The largest window of a streamed output that both nodes allow, in bytes. */
+  #outputWindow = itemsWindowBytes;
 
   constructor(node: ServingNode, link: FunctionLink, onClose: () => void) {
     this.link = link;
@@ -89,6 +97,7 @@ export class CallerLink implements LinkListener<FunctionMessage> {
   message(message: FunctionMessage): void {
     if (message.kind === "hello" && this.#slots.size === 0) {
       this.#readsFinishing = message.readsFinishing === true;
+      this.#outputWindow = Math.min(message.outputWindow ?? itemsWindowBytes, outputWindowBytesMax);
       this.#greet(message.entry);
     } else if (message.kind === "read-clock") this.#tellClock(message.askedAt);
     else if (message.kind === "use") {
@@ -150,7 +159,10 @@ export class CallerLink implements LinkListener<FunctionMessage> {
         call?.input?.end();
         return true;
       case "credit":
-        call?.output?.addCredit(frame.bytes);
+        call?.output?.addCredit(
+          frame.bytes,
+          this.link.full ? itemsWindowBytes : this.#outputWindow,
+        );
         return true;
       default:
         return false;
