@@ -76,8 +76,7 @@ test("a round that fits does not skip the items of an earlier one that a full sp
     await server.data.drop(ballast.name);
     await untilOffset(cluster, log, 90);
     expect([await numbersOf(log), gaps]).toEqual([range(0, 90), []]);
-  }),
-);
+  }));
 
 test("a gap between rounds ahead is reported once", () =>
   farApart(async (cluster) => {
@@ -87,8 +86,7 @@ test("a gap between rounds ahead is reported once", () =>
     await send(range(0, 100));
     await untilOffset(cluster, log, 99);
     expect([await numbersOf(log), gaps]).toEqual([[...range(0, 50), ...range(51, 100)], [1]]);
-  }),
-);
+  }));
 
 test("a recorder that closes first appends the rounds that are under way", () =>
   farApart(async (cluster) => {
@@ -97,8 +95,7 @@ test("a recorder that closes first appends the rounds that are under way", () =>
     await send(range(0, 100));
     await recorder.close();
     expect((await log.status()).nextOffset).toBe(100);
-  }),
-);
+  }));
 
 test.each([
   { what: "a failover", outageMs: 0 },
