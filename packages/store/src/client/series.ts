@@ -2,8 +2,6 @@ import type { SeriesPart, SeriesProgress } from "./requests.ts";
 
 /** What a series needs from its client. */
 export interface SeriesHost {
-  /** True if the first part must end before the second is made. */
-  readonly startsAlone: boolean;
   /** Resolves once a further part would leave at once. It may never do so while the parts so far are held up. */
   room(): Promise<void>;
   /** Sends or drops the parts that have been waiting for the result of an earlier part. */
@@ -41,7 +39,8 @@ export async function writeSeries<Part, Result>(
     if (index > series.failedAt) break;
     const end = writePart(part, index);
     ends.push(end);
-    await (index === 0 && host.startsAlone ? end : Promise.race([end, host.room()]));
+    // The check of plain writes in transactions follows this `await`, so `end` must have no other listener yet.
+    await Promise.race([end, host.room()]);
   }
   for (const [index, part] of parts.entries()) {
     await ends[index];

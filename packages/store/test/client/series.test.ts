@@ -1,7 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
 import { defineList, defineMap } from "../../src/index.ts";
-import { defineQueue } from "../../src/jobs/index.ts";
 import { moveData } from "../../src/server/mover/mover.ts";
 import { type Client, type Cluster, inCluster, leaderOf, type Server } from "../cluster.ts";
 
@@ -129,24 +128,6 @@ describe("a series to distant data nodes", () => {
       await expect(running).rejects.toThrow("the callback of a transaction waits for a write");
       expect(await stored(node)).toEqual([]);
     }, distant));
-
-  test("has no more answers under way than the data nodes remember", { tags: "slow" }, () =>
-    inCluster(async (cluster) => {
-      const server = leaderOf(await cluster.dataNodes(1));
-      const { node } = await warmClient(cluster);
-      const queue = await node.open(defineQueue("tasks", { schema: z.number() }));
-      // The answer for a duplicate has the id of the original.
-      const jobs = upTo(4_000).map((value) => ({ value, id: `${value}`.padEnd(120, "x") }));
-      await queue.addMany(jobs);
-      const deaf = cluster.memory.partitionOneWay([server.peer], [node.peer]);
-      const adding = queue.addMany(jobs);
-      await cluster.sleep(500);
-      cluster.kill(server);
-      deaf[Symbol.dispose]();
-      await cluster.restart(server);
-      expect((await adding).filter(({ isNew }) => !isNew)).toHaveLength(4_000);
-    }, distant),
-  );
 });
 
 test("when a full link falls from 100 to 1 Mbit/s, no request fails and no lock is lost", () =>

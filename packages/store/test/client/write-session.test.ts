@@ -110,9 +110,9 @@ describe("the parts of a series", () => {
   const success = joinParts([writeBytes((writer) => beginWriteOutcome(writer, 21))]);
 
   /** Adds three parts behind the first write. `ended` has the indexes of those that have an answer or an error. */
-  async function sendParts(version?: number) {
+  async function sendParts(version?: number, answerBytes = 10) {
     const scene = await sendFirstWrite(version);
-    const series = { applied: 0, failedAt: Number.POSITIVE_INFINITY };
+    const series = { applied: 0, failedAt: Number.POSITIVE_INFINITY, answerBytes };
     const ended: number[] = [];
     for (const index of [0, 1, 2]) {
       const end = (): void => void ended.push(index);
@@ -147,6 +147,11 @@ describe("the parts of a series", () => {
     session.written(2, success);
     session.written(1, refusal);
     expect(ended).toEqual([0]);
+  });
+
+  test("have no more answers under way than the data nodes remember", async () => {
+    const { kinds } = await sendParts(2, 90_000);
+    expect(kinds).toEqual(["write", "write", "write-next"]);
   });
 
   test("go one at a time to a data node that cannot chain them", async () => {
