@@ -295,6 +295,19 @@ describe("a refused line has its number, its reason and the count of what was do
     expect(await map.size()).toBe(2);
   });
 
+  test("import of many lines says which may be written after a refusal, and stops", async () => {
+    const { name, map } = await freshMap();
+    const keys = Array.from({ length: 20_000 }, (_, at) =>
+      at === 3_000 ? "x".repeat(2_000) : `k${at}`,
+    );
+    const input = keys.map((key) => JSON.stringify({ key, value: 1 })).join("\n");
+    const { err } = await mosaik(`collections import ${name}`, input);
+    const [, written, last] =
+      /line 3001: .* (\d+) entries written; lines 2817 to (\d+) may/.exec(err) ?? [];
+    expect([await map.size(), Number(last) - 1]).toEqual([Number(written), Number(written)]);
+    expect(Number(last)).toBeLessThan(10_000);
+  });
+
   describe.each(["streams pub items", "functions call gather -"])("%s", (line) => {
     test.each([
       ["a syntax error", "{1}", "is not JSON: "],

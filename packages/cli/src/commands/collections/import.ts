@@ -1,6 +1,6 @@
 import { isMosaikError, MosaikError, type Timer } from "@mosaik/primitives";
 import { systemClock } from "@mosaik/primitives/system";
-import { type EntryEdit, writeEntries } from "@mosaik/store/internal";
+import { type EntryEdit, type Opened, writeEntries } from "@mosaik/store/internal";
 import { inLine, type ParsedLine, RefusedLine, readLines } from "../../config/input.ts";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
@@ -19,9 +19,17 @@ const batchLength = 64 * 1_024;
 /** How long a line waits for more, in milliseconds. The input may be slow and endless, as that of `collections watch` is. */
 const batchWaitMs = 1_000;
 
+/** What has become of one batch. */
+interface BatchOutcome {
+  readonly written: number;
+  /** False if the batch has certainly changed nothing. */
+  readonly isTried: boolean;
+  readonly failure?: { readonly error: unknown };
+}
+
 /**
  * Writes the entries from stdin, one per line in the format of `export`. For a list, they are
- * appended.
+ * appended. It keeps as many batches under way as the link has room for.
  */
 export async function importEntries(
   environment: Environment,
@@ -31,7 +39,7 @@ export async function importEntries(
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
     await connectToData(environment, options, session, "act");
-    await openCollection(session, name); // A wrong name is refused before any input arrives.
+    let opened = await openCollection(session, name); // A wrong name is refused before any input arrives.
     if (environment.stdin.isTTY === true)
       notice(
         environment,
@@ -43,32 +51,39 @@ export async function importEntries(
     /** The last line of the batches that are complete, and of those that may have been written in part. */
     let doneUpTo = 0;
     let triedUpTo = 0;
+    let failure: BatchOutcome["failure"];
+    let underWay = 0;
+    /** Resolves once the outcomes of all batches so far have been counted, in the order of their lines. */
+    let counting = Promise.resolve();
+    const failed = new AbortController();
     try {
-      for await (const batch of batchesOf(environment, () => expired++)) {
-        // A write would create the collection again, without its limit, if it has been dropped in the meantime.
-        const opened = await openCollection(session, name);
-        const entries = batch.map(({ value }) =>
-          opened.kind === "list" ? { ...value, key: undefined } : value,
-        );
+      for await (const batch of batchesOf(environment, failed.signal, () => expired++)) {
+        // A write would create the collection again, without its limit, if it has been dropped during a pause.
+        if (underWay === 0) opened = await openCollection(session, name);
+        if (failed.signal.aborted) break;
         const last = batch.at(-1)?.number ?? doneUpTo;
-        let refusal: unknown;
-        const onFailure = (index: number, error: unknown): void => {
-          refusal = inLine(batch[index]?.number ?? last, error);
-        };
-        const wait = { signal: session.deadline, onFailure };
-        written += await writeEntries(opened, entries, wait).catch((error: unknown) => {
-          if (!isMosaikError(error)) throw refusal ?? error;
-          const part = Number(error.data["written"] ?? 0);
-          written += part;
-          if (part > 0 || error.code !== "TOO_LARGE") triedUpTo = last;
-          // The batch has another code than its failed write if it is no longer safe to repeat.
-          if (!(refusal instanceof MosaikError) || refusal.code === error.code)
-            throw refusal ?? error;
-          throw new RefusedLine(error.code, refusal.message, { cause: error });
+        underWay++;
+        const writing = writeBatch(opened, batch, session.deadline).then((outcome) => {
+          underWay--;
+          if (outcome.failure !== undefined) failed.abort();
+          return outcome;
         });
-        doneUpTo = last;
+        counting = Promise.all([writing, counting]).then(([outcome]) => {
+          written += outcome.written;
+          failure ??= outcome.failure;
+          if (failure === undefined) doneUpTo = last;
+          else if (outcome.isTried) triedUpTo = last;
+        });
+        await Promise.race([writing, opened.client.at(opened).room()]);
       }
+      await counting;
     } catch (error) {
+      // The failure of a batch concerns earlier lines, and may be what has ended the input.
+      await counting;
+      failure ??= { error };
+    }
+    if (failure !== undefined) {
+      const { error } = failure;
       const done = progressText(written, doneUpTo, triedUpTo);
       if (error instanceof RefusedLine) throw error.after(done);
       if (written > 0) notice(environment, options, done);
@@ -77,6 +92,37 @@ export async function importEntries(
     const text = `${entriesText(written)} written${expired > 0 ? `, ${expired} had expired` : ""}`;
     printer.one({ collection: name, entries: written, expired }, () => [[{ text }]]);
   });
+}
+
+/** Writes the entries of a batch. It never rejects. */
+async function writeBatch(
+  opened: Opened,
+  batch: readonly ParsedLine<EntryEdit>[],
+  signal: AbortSignal | undefined,
+): Promise<BatchOutcome> {
+  const entries = batch.map(({ value }) =>
+    opened.kind === "list" ? { ...value, key: undefined } : value,
+  );
+  let refusal: unknown;
+  const onFailure = (index: number, error: unknown): void => {
+    refusal = inLine((batch[index] ?? batch.at(-1))?.number ?? 0, error);
+  };
+  try {
+    return { written: await writeEntries(opened, entries, { signal, onFailure }), isTried: true };
+  } catch (error) {
+    if (!isMosaikError(error))
+      return {
+        written: 0,
+        isTried: signal?.aborted === true,
+        failure: { error: refusal ?? error },
+      };
+    const written = Number(error.data["written"] ?? 0);
+    // The batch has another code than its failed write if it is no longer safe to repeat.
+    if (refusal instanceof MosaikError && refusal.code !== error.code)
+      refusal = new RefusedLine(error.code, refusal.message, { cause: error });
+    const isTried = written > 0 || error.code !== "TOO_LARGE";
+    return { written, isTried, failure: { error: refusal ?? error } };
+  }
 }
 
 /** Says how far a failed import has come, so that it can be continued. */
@@ -94,10 +140,11 @@ function entriesText(count: number): string {
 /** Yields each batch when it is full, or when its first line has waited for {@link batchWaitMs}. */
 async function* batchesOf(
   environment: Environment,
+  stopped: AbortSignal,
   expired: () => void,
 ): AsyncGenerator<ParsedLine<EntryEdit>[]> {
   const ended = new AbortController();
-  const signal = AbortSignal.any([environment.signal, ended.signal]);
+  const signal = AbortSignal.any([environment.signal, stopped, ended.signal]);
   const parse = (text: string) => ({ entry: parseLine(text, Date.now()), length: text.length });
   const lines = readLines({ ...environment, signal }, parse);
   let batch: ParsedLine<EntryEdit>[] = [];
