@@ -302,8 +302,9 @@ describe("a refused line has its number, its reason and the count of what was do
     );
     const input = keys.map((key) => JSON.stringify({ key, value: 1 })).join("\n");
     const { err } = await mosaik(`collections import ${name}`, input);
+    expect(err).toContain("entries written; lines 2817 to ");
     const [, written, last] =
-      /line 3001: .* (\d+) entries written; lines 2817 to (\d+) may/.exec(err) ?? [];
+      /line 3001: .*\b(\d+) entries written; lines 2817 to (\d+) may/.exec(err) ?? [];
     expect([await map.size(), Number(last) - 1]).toEqual([Number(written), Number(written)]);
     expect(Number(last)).toBeLessThan(10_000);
   });
