@@ -46,8 +46,8 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     bug: "a recorder sorts the items of a round by their producers",
     patches: [
       {
-        from: "...this.#oldestSeries(bytesOfRun)]",
-        to: "...this.#oldestSeries(bytesOfRun).sort((a, b) => a.run.name.localeCompare(b.run.name))]",
+        from: "...this.#oldestSlices(bytesOfRun)]",
+        to: "...this.#oldestSlices(bytesOfRun).sort((a, b) => a.run.name.localeCompare(b.run.name))]",
       },
     ],
     violation: /has overtaken .* which arrived first/,
