@@ -51,6 +51,19 @@ test("zeros follow the last record, also where it is written from the memory of 
   expect(await backend.recordsOf(2)).toEqual([{ sequence: 2, bytes: Uint8Array.of(2) }]);
 });
 
+test("zeros are written behind a small record, but not behind a large one", async () => {
+  const directory = new MemoryDisk().open(digest("test", "log"));
+  const backend = new FileLogBackend(directory, 100);
+  const size = async () => (await directory.open("log-1", "buffered")).size();
+  await backend.append(1, new Uint8Array(26).fill(1), {
+    isSegmentStart: true,
+    inBackground: false,
+  });
+  expect(await size()).toBe(30);
+  await backend.append(2, Uint8Array.of(2), { isSegmentStart: false, inBackground: false });
+  expect(await size()).toBe(135);
+});
+
 test("a large snapshot is synced and removed in steps of 8 MiB, so that the disk is never busy with it for long", async () => {
   const MiB = 1_024 * 1_024;
   const steps: string[] = [];
