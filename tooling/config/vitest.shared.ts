@@ -33,7 +33,9 @@ export default defineConfig({
       ...configDefaults.exclude,
       "**/generated/**", // written by a test that was stopped
     ],
-    setupFiles: [join(import.meta.dirname, "..", "scripts", "properties.ts")],
+    setupFiles: ["free-every-size.ts", "properties.ts"].map((name) =>
+      join(import.meta.dirname, "..", "scripts", name),
+    ),
     provide: {
       casesMax: MOSAIK_COMPLETE ? 1_000 : 2,
       seedsMax: MOSAIK_COMPLETE ? 1_000 : 1,

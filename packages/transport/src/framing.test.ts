@@ -33,7 +33,11 @@ function read(chunks: readonly Uint8Array[]): { frames: string[]; accepted: bool
     close: (payload) => note("close", payload),
     moved: (payload) => note("moved", payload),
   };
-  const reader = new FrameReader(limits, (bytes) => new Uint8Array(bytes).fill(0xff));
+  const reader = new FrameReader(
+    limits,
+    (bytes) => new Uint8Array(bytes).fill(0xff),
+    (bytes) => bytes % 3 === 0,
+  );
   const accepted = chunks.every((bytes) => {
     const chunk = Uint8Array.from(bytes);
     const outcome = reader.push(chunk, sink);

@@ -1,4 +1,4 @@
-import { allocateBytes } from "@mosaik/primitives/internal";
+import { allocateToFill, passBytes } from "@mosaik/primitives/internal";
 
 /**
  * Frames on a byte channel: a 4-byte big-endian header and a payload. The two highest bits of the
@@ -7,7 +7,7 @@ import { allocateBytes } from "@mosaik/primitives/internal";
  * Invariants:
  * 1. A length above the limit of its kind is refused before memory is allocated for it.
  * 2. Data frames of one chunk are delivered together, without a copy; only a frame that is split
- *    between two chunks is copied, once.
+ *    between two chunks, or that is to have a buffer of its own, is copied, once.
  * 3. The delivered frames are exactly those that were sent, in order, however the bytes were split.
  * 4. No delivered frame refers to a chunk for which the reader returned `copied`.
  */
@@ -48,9 +48,9 @@ export function frameLength(frames: Uint8Array, offset: number): number {
   return readHeader(frames, offset) & lengthMask;
 }
 
-/** Creates a frame with a payload. A small frame shares its `ArrayBuffer` with others. */
+/** Creates a frame with a payload. A small frame shares its `ArrayBuffer` with others, and a large one owns it. */
 export function frame(kind: FrameKind, payload: Uint8Array): Uint8Array {
-  const bytes = allocateBytes(frameHeaderBytes + payload.byteLength);
+  const bytes = allocateToFill(frameHeaderBytes + payload.byteLength);
   writeFrameHeader(bytes, 0, kind, payload.byteLength);
   bytes.set(payload, frameHeaderBytes);
   return bytes;
@@ -75,15 +75,22 @@ export type FrameLimits = Readonly<Record<keyof typeof frameKinds, number>>;
 export class FrameReader {
   readonly #limits: readonly [number, number, number, number];
   readonly #allocate: (bytes: number) => Uint8Array;
+  readonly #isCopied: (bytes: number) => boolean;
   #partial: Uint8Array | undefined;
   #partialBytes = 0;
 
-  /** `allocate` may return bytes of any content: all of them are written before a frame is delivered. */
+  /**
+   * `allocate` may return bytes of any content: all of them are written before a frame is delivered. If they own their
+   * buffer, so does what the sink gets. A frame with a payload for which `isCopied` is true gets such bytes even if it
+   * has arrived in one chunk.
+   */
   constructor(
     limits: FrameLimits,
     allocate: (bytes: number) => Uint8Array = (bytes) => new Uint8Array(bytes),
+    isCopied: (bytes: number) => boolean = () => false,
   ) {
     this.#allocate = allocate;
+    this.#isCopied = isCopied;
     this.#limits = [limits.data, limits.message, limits.close, limits.moved];
   }
 
@@ -110,7 +117,8 @@ export class FrameReader {
       const kind = header >>> 30;
       const allowed = length <= (this.#limits[kind] ?? -1);
       const end = offset + frameHeaderBytes + length;
-      if (allowed && kind === frameKinds.data && end <= chunk.byteLength) {
+      const isCopied = this.#isCopied(length);
+      if (allowed && !isCopied && kind === frameKinds.data && end <= chunk.byteLength) {
         runCount++;
         offset = end;
         continue;
@@ -122,7 +130,10 @@ export class FrameReader {
         runStart = offset;
         break;
       }
-      deliver(kind, chunk.subarray(offset + frameHeaderBytes, end), sink);
+      if (isCopied) {
+        this.#begin(chunk.subarray(offset, end), 0);
+        this.#continue(chunk.subarray(end, end), sink);
+      } else deliver(kind, chunk.subarray(offset + frameHeaderBytes, end), sink);
       offset = end;
       runStart = end;
     }
@@ -169,7 +180,11 @@ export class FrameReader {
       }
       this.#partial = undefined;
       if (kind === frameKinds.data) sink.data(partial, 1);
-      else deliver(kind, partial.subarray(frameHeaderBytes), sink);
+      else {
+        const payload = partial.subarray(frameHeaderBytes);
+        passBytes(partial, payload);
+        deliver(kind, payload, sink);
+      }
       return taken;
     }
   }

@@ -214,6 +214,11 @@ export interface Link<Value, Reasons extends ReasonTable = ReasonTable> {
 
 /** The callbacks of a link. */
 export interface LinkListener<Value> {
+  /**
+   * @internal Makes a large message, or a large data frame, the owner of the buffer that it has arrived in, so that the
+   * listener can free it with `freeBytes`. The messages must be objects.
+   */
+  readonly freesBytes?: boolean;
   /** Called for each message that arrives. */
   message(value: Value): void;
   /**

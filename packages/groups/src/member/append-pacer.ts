@@ -113,6 +113,13 @@ export class AppendPacer {
     follower.expeditedUntilMs = nowMs + expediteMs;
   }
 
+  /** True if an append that is held has an entry up to this position. */
+  holdsUpTo(index: number): boolean {
+    for (const { held } of this.#followers.values())
+      if (held !== undefined && held.entries.length > 0 && held.prevIndex < index) return true;
+    return false;
+  }
+
   /** Sends everything that is held. */
   flush(): void {
     this.#timer?.cancel();

@@ -1,11 +1,14 @@
 import type { PeerId, Random } from "@mosaik/primitives";
 import {
+  allocateOwned,
   ByteReader,
   ByteWriter,
   concatBytes,
   decodeHex,
   decodeTotal,
-  SharedBuffer,
+  freedBytesMin,
+  passBytes,
+  type SharedBuffer,
 } from "@mosaik/primitives/internal";
 import {
   frameHeaderBytes,
@@ -167,16 +170,9 @@ export function encodeFrame(frame: Frame, room: Uint8Array | number = sizeOf(fra
   return bytes;
 }
 
-/** Larger frames are sent in pieces, and no link releases them. */
-const releasedFrameBytesMax = 256 * 1_024;
-
 /** Like {@link encodeFrame}, into a buffer that is used again when the caller and all links have released it. */
 export function encodeSharedFrame(frame: Frame): { bytes: Uint8Array; buffer: SharedBuffer } {
-  const size = sizeOf(frame);
-  const buffer =
-    size <= releasedFrameBytesMax
-      ? writeBuffers.take(size)
-      : new SharedBuffer(new Uint8Array(size));
+  const buffer = writeBuffers.take(sizeOf(frame));
   return { bytes: encodeFrame(frame, buffer.bytes), buffer };
 }
 
@@ -206,6 +202,10 @@ export function decodeFrames(bytes: Uint8Array, count: number): Frame[] {
     if (frame === undefined) break;
     frames.push(frame);
   }
+  const [first] = frames;
+  // The entries leave the log in order, so the last one owns their buffer.
+  if (count === 1 && first?.kind === "raft" && first.message.kind === "append")
+    passBytes(bytes, first.message.entries.at(-1)?.data ?? bytes);
   return frames;
 }
 
@@ -447,10 +447,14 @@ export function writeSession(writer: ByteWriter, session: string): void {
 export function encodeCommandFrames(frames: readonly CommandFrame[]): Uint8Array[] {
   let size = 0;
   for (const { commands } of frames) size += commandFrameSize(commands);
-  const writer = new ByteWriter(size);
+  const room = size < freedBytesMin ? new Uint8Array(size) : allocateOwned(size);
+  const writer = new ByteWriter(room);
   const ends = frames.map((frame) => writeFrame(writer, frame));
   const bytes = writer.finish();
-  return ends.map((end, at) => bytes.subarray(ends[at - 1] ?? 0, end));
+  const entries = ends.map((end, at) => bytes.subarray(ends[at - 1] ?? 0, end));
+  // The entries leave the log in order, so the last one owns their buffer.
+  passBytes(room, entries.at(-1) ?? room);
+  return entries;
 }
 
 /** Writes a frame and returns its end. */

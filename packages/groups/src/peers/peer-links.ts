@@ -806,6 +806,7 @@ export class PeerLink {
 
   /** Handlers for the underlying transport link. */
   readonly listener = {
+    freesBytes: true,
     message: (message: BondMessage) => {
       this.#perform(this.#session.receive(message));
       if (message.kind === "bonds" && !this.link.closed) this.#owner.announced(this, message);

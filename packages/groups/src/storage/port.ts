@@ -122,6 +122,8 @@ export interface GroupLog {
    * and votes that its member acknowledged.
    */
   readonly isCopy: boolean;
+  /** @internal True if the log keeps no view of an entry once `append` has resolved. */
+  readonly copiesEntries?: boolean;
   /** The folder of the log, in which a persistent machine keeps its files. Absent if the storage has no files. */
   readonly folder?: LogFolder | undefined;
   /** Accepts the log as it is: `isCopy` is false from the next opening on. */

@@ -100,6 +100,7 @@ interface WriteOptions {
 
 /** A write-ahead log: a {@link GroupLog} as a sequence of records. */
 class WriteAheadLog implements GroupLog {
+  readonly copiesEntries = true;
   readonly #init: WriteAheadLogInit;
   readonly #reader: LogReader;
   readonly #backend: LogBackend;

@@ -34,6 +34,14 @@ test("a write is not reported as sent while any of its pieces is still being rea
   expect(sent).toHaveBeenCalledOnce();
 });
 
+test("no piece is larger than a frame of the multiplexer, even if the window has room for it", async () => {
+  const { scheduler, channel, pieces } = create();
+  vi.spyOn(scheduler.window, "segmentBytes", "get").mockReturnValue(1_024 * 1_024);
+  channel.write(new Uint8Array(600 * 1_024));
+  await nextTurn();
+  expect(pieces.map(({ bytes }) => bytes.length / 1_024)).toEqual([256, 256, 88]);
+});
+
 test("a channel that ends keeps to the window until its connection ends, and then sends the rest at once", async () => {
   const { scheduler, channel, written, end } = create();
   channel.write(new Uint8Array(100_000));

@@ -1,5 +1,5 @@
 import { isMosaikError, MosaikError } from "@mosaik/primitives";
-import { allocateBytes, invariant } from "@mosaik/primitives/internal";
+import { allocateToFill, freeBytes, invariant, ownsBytes } from "@mosaik/primitives/internal";
 import { bookkeepingBytes, type DiskLimits, largeValueBytes } from "../../config.ts";
 import type { Engine, EngineSnapshot } from "../engine.ts";
 import { SortedTree } from "../sorted-tree.ts";
@@ -114,6 +114,8 @@ export class DiskEngine implements Engine {
   #saving: Saving | undefined;
   #failure: MosaikError | undefined;
   #closing: Promise<void> | undefined;
+  /** Set during {@link lend}: the values that were handed out, and own their buffers. */
+  #lent: Uint8Array[] | undefined;
 
   /**
    * Opens the last checkpoint of a store, or begins empty if it has none. The engine owns the store from then on.
@@ -154,6 +156,19 @@ export class DiskEngine implements Engine {
     const rows = this.#newValues.byId.size + this.#removedRows.size;
     const valueBytes = this.#newValues.bytes + this.#removedValueBytes;
     return this.#changed.size * this.#limits.blockBytes + valueBytes + rows * bookkeepingBytes;
+  }
+
+  /** Runs a command or a read, and then frees the large values that it has got. It must keep no view of any value. */
+  lend<Result>(run: () => Result): Result {
+    const outer = this.#lent;
+    const lent: Uint8Array[] = [];
+    this.#lent = lent;
+    try {
+      return run();
+    } finally {
+      this.#lent = outer;
+      for (const value of lent) freeBytes(value);
+    }
   }
 
   get(key: Key): Entry | undefined {
@@ -336,19 +351,24 @@ export class DiskEngine implements Engine {
 
   #entry(block: EntryBlock, at: number): Entry {
     const pointer = block.pointer(at);
-    if (pointer === undefined) return entryOf(block, at, copyOf(block.value(at)));
+    if (pointer === undefined) return entryOf(block, at, this.#handOut(copyOf(block.value(at))));
     const unsaved = this.#newValues.byId.get(pointer.id) ?? this.#savingValues.byId.get(pointer.id);
     if (unsaved !== undefined && unsaved.length <= overwrittenBytesMax)
-      return entryOf(block, at, copyOf(unsaved));
+      return entryOf(block, at, this.#handOut(copyOf(unsaved)));
     // A commit loads only the large values in advance, and must not fail after it has begun to tell the watchers.
     if (pointer.bytes <= largeValueBytes)
-      return entryOf(block, at, this.#readValue(this.#rows, pointer));
+      return entryOf(block, at, this.#handOut(this.#readValue(this.#rows, pointer)));
     const generation = this.#generation;
     const header = { version: block.version(at), expiresAt: block.expiresAt(at) };
     return new RowEntry(header, pointer.bytes, block.leadingNumber(at), () => {
       invariant(generation === this.#generation, "a value is loaded in the turn that has found it");
-      return unsaved ? copyOf(unsaved) : this.#readValue(this.#rows, pointer);
+      return this.#handOut(unsaved ? copyOf(unsaved) : this.#readValue(this.#rows, pointer));
     });
+  }
+
+  #handOut(value: Uint8Array): Uint8Array {
+    if (ownsBytes(value)) this.#lent?.push(value);
+    return value;
   }
 
   /** The entry of a record that is about to be replaced or removed. */
@@ -654,7 +674,7 @@ function entryOf(block: EntryBlock, at: number, value: Uint8Array): Entry {
 
 /** Copies a value out of memory that will be overwritten. `slice()` would allocate a buffer for each value. */
 function copyOf(value: Uint8Array): Uint8Array {
-  const copy = allocateBytes(value.length);
+  const copy = allocateToFill(value.length);
   copy.set(value);
   return copy;
 }

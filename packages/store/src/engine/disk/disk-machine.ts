@@ -57,6 +57,14 @@ export class DiskMachine
     return this.store.inventory.totals.bytes;
   }
 
+  override apply(...args: Parameters<KeyspaceMachine["apply"]>): CommandResult {
+    return this.#engine.lend(() => super.apply(...args));
+  }
+
+  override read(...args: Parameters<KeyspaceMachine["read"]>): ReturnType<KeyspaceMachine["read"]> {
+    return this.#engine.lend(() => super.read(...args));
+  }
+
   checkpoint(record: Uint8Array): Promise<void> {
     if (record.byteLength === 0) return this.#engine.spill(); // a snapshot is being loaded
     return this.#engine.checkpoint(prepend(record, this.leadingChunks()));

@@ -1,4 +1,5 @@
 import { isMosaikError, MosaikError } from "@mosaik/primitives";
+import { adoptBytes } from "@mosaik/primitives/internal";
 import type { Directory } from "@mosaik/primitives/storage";
 import { SortedTree } from "../../sorted-tree.ts";
 import { compareKeys, type Key, readKey, writeKey } from "../../table.ts";
@@ -40,7 +41,8 @@ export class ModelRows implements RowStore {
   }
 
   read(id: number): Uint8Array | undefined {
-    return this.#reader.read(id);
+    const bytes = this.#reader.read(id);
+    return bytes && adoptBytes(new Uint8Array(bytes)); // a copy that the engine may free, as SQLite's are
   }
 
   below(bound: Key, orEqual: boolean): Uint8Array | undefined {
