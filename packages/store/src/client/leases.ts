@@ -108,6 +108,11 @@ export class Leases {
     return this.#held.size > 0;
   }
 
+  /** The duration of the shortest lease in milliseconds, or infinity if there is none. */
+  get shortestMs(): number {
+    return Math.min(...this.#byDuration.keys());
+  }
+
   /**
    * Obtains a lease, and makes a call that uses it in the same write, so that both cost one commit.
    *

@@ -256,3 +256,15 @@ test(
     expect(cluster.world.elapsedMs - killedMs).toBeLessThan(11_500);
   }),
 );
+
+test(
+  "a lock outlasts the fall of a full link from 100 Mbit/s to 1",
+  atDistance(async (cluster) => {
+    const { node, far } = await distant(cluster);
+    cluster.memory.change({ bytesPerSecond: 12_500_000 });
+    await using lock = await node.lock("scan");
+    for await (const key of far.keys())
+      if (key === "30") cluster.memory.change({ bytesPerSecond: 125_000 });
+    expect(lock.signal.aborted).toBe(false);
+  }),
+);
