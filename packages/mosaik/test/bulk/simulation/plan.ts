@@ -69,9 +69,11 @@ const troubles = [
 const kinds = [...writeKinds, ...readKinds, "record"] as const;
 const shapes = ["small", "medium", "mixed"] as const;
 
-/** The stories take turns, so that any four seeds in a row have them all. */
+const roundTripsMs = [1, 20, 60, 150, 5, 20, 150] as const;
+
+/** The stories and the round trips take turns, so that any 28 seeds in a row have all their combinations. */
 export function planOf(dice: Dice, seed: number): Plan {
-  const roundTripMs = dice.pick([1, 5, 20, 20, 60, 150, 150]);
+  const roundTripMs = roundTripsMs[seed % roundTripsMs.length] ?? 0;
   if (seed % 4 === 0) return planFall(dice, roundTripMs);
   const story = seed % 4 === 2 ? "full" : "faults";
   const isCalm = story === "full" && dice.chance(0.5);
@@ -89,7 +91,7 @@ export function planOf(dice: Dice, seed: number): Plan {
       })),
       trouble: isCalm || dice.chance(0.15) ? undefined : dice.pick(troubles),
       troubleAfterMs: drawMoment(),
-      troubleMs: dice.pick([300, 2_000, 6_000, 14_000]),
+      troubleMs: dice.pick([300, 2_000, 14_000, 25_000]),
     };
   };
   const episodes = Array.from({ length: 3 }, drawEpisode);

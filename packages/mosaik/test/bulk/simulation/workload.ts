@@ -142,7 +142,7 @@ class BulkRun implements WorkloadRun {
     }
   }
 
-  async #trouble({ trouble, troubleAfterMs, troubleMs }: Episode): Promise<void> {
+  async #trouble({ transfers, trouble, troubleAfterMs, troubleMs }: Episode): Promise<void> {
     const scene = this.#scene;
     const { sim, plan } = scene;
     if (trouble === undefined) return;
@@ -152,7 +152,10 @@ class BulkRun implements WorkloadRun {
     scene.isTroubled = plan.story !== "fall";
     if (trouble === "collapse") return this.#collapse(troubleMs);
     if (trouble === "deploy") return this.#deploy();
-    await sim.inflict(trouble, { ms: troubleMs });
+    const victim = trouble.endsWith("-client")
+      ? this.#workers[transfers[0]?.worker ?? 0]
+      : undefined;
+    await sim.inflict(trouble, { victim, ms: troubleMs });
   }
 
   async #collapse(ms: number): Promise<void> {
