@@ -3,6 +3,7 @@
 import { randomInteger } from "@mosaik/primitives/internal";
 import type { Channel, ChannelListener, Connection } from "@mosaik/transport";
 import { describe, expect, inject, it } from "vitest";
+import { channelWindowBytes } from "../src/config.ts";
 import { chat, MemoryWorld, never } from "./memory-world.ts";
 
 const nodeCount = 8;
@@ -24,6 +25,7 @@ class Counter implements ChannelListener {
   sent = 0;
   count = 0;
   ends = 0;
+  drains = 0;
 
   constructor(channel: Channel, wrong: string[]) {
     this.channel = channel;
@@ -37,6 +39,11 @@ class Counter implements ChannelListener {
     this.sent += size;
   }
 
+  /** Writes as much as a channel holds. */
+  fill(): void {
+    for (let bytes = 0; bytes < channelWindowBytes; bytes += 2 ** 17) this.write(2 ** 17);
+  }
+
   received(bytes: Uint8Array): void {
     if (this.ends > 0) this.#wrong.push("bytes after the end");
     if (!isRunningFrom(this.count, bytes))
@@ -45,6 +52,7 @@ class Counter implements ChannelListener {
   }
 
   drained(): void {
+    this.drains++;
     if (this.channel.full) this.#wrong.push("full when drained");
   }
 
@@ -105,6 +113,7 @@ class Chaos {
     else if (chance < 0.21) network.thaw(peer);
     else if (chance < 0.22) network.heal();
     else if (chance < 0.23) network.change({ connectionLoss: random.next() * 0.01 });
+    else if (chance < 0.233) this.#pick(this.counters)?.fill();
     else this.#pick(this.counters)?.write(2 ** randomInteger(random, 0, 17));
   }
 
@@ -126,7 +135,7 @@ class Chaos {
 
 describe("a memory network in chaos", () => {
   it("delivers in order what it delivers, and ends every channel once", async () => {
-    let [arrived, channels] = [0, 0];
+    let [arrived, channels, drains] = [0, 0, 0];
     const seeds = Math.min(10, inject("casesMax"));
     for (let seed = 1; seed <= seeds; seed++) {
       const chaos = new Chaos(seed);
@@ -134,10 +143,12 @@ describe("a memory network in chaos", () => {
       expect(chaos.wrong, `seed ${seed}`).toEqual([]);
       expect(chaos.counters.filter(({ ends }) => ends !== 1)).toEqual([]);
       for (const { count } of chaos.counters) arrived += count;
+      for (const counter of chaos.counters) drains += counter.drains;
       channels += chaos.counters.length;
     }
     expect(arrived).toBeGreaterThan(seeds * 1_000_000);
     expect(channels).toBeGreaterThan(seeds * 100);
+    expect(drains).toBeGreaterThan(0);
   });
 
   it("goes the same way for the same seed", async () => {
