@@ -19,16 +19,28 @@ export interface Transmission {
 export class WriteWindow {
   readonly #clock: Clock;
   readonly #all: readonly WriteWindow[];
+  readonly #holdsLease: () => boolean;
   readonly #pipe = new PipeWindow();
   #peer: PeerId | undefined;
   #bytes = 0;
   #bulkBytes = 0;
+  #answeredAtMs = Number.NEGATIVE_INFINITY;
+  #backlogUntilMs = Number.NEGATIVE_INFINITY;
 
   /** @param all - the windows of all sessions of this node, to which it adds itself. */
-  constructor(clock: Clock, all: WriteWindow[]) {
+  constructor(clock: Clock, all: WriteWindow[], holdsLease: () => boolean) {
+    this.#holdsLease = holdsLease;
     this.#clock = clock;
     this.#all = all;
     all.push(this);
+  }
+
+  /**
+   * True while a link that has slowed down should still be working off earlier frames. All later requests wait behind
+   * them. So do the receipts that the data node needs in order to send, so it may be silent meanwhile.
+   */
+  get hasBacklog(): boolean {
+    return this.#clock.monotonic() < this.#backlogUntilMs;
   }
 
   /** @param bytesMin - what the session may have under way even if the link has not proved to carry that much. */
@@ -41,8 +53,10 @@ export class WriteWindow {
       bytes += other.#bytes;
       if (other.#bulkBytes > 0) sharers++;
     }
+    const { bytesMax, leasedBytesMax } = pipeLimits;
+    if (bytes >= leasedBytesMax && this.#all.some((one) => one.#holdsLease())) return false;
     // Without equal shares, the session that came first would take back all the room that its answers free.
-    return Math.max(bytes, sharers * this.#bytes) < pipeLimits.bytesMax && !link.full;
+    return Math.max(bytes, sharers * this.#bytes) < bytesMax && !link.full;
   }
 
   begin(id: number, bytes: number, link: KeyspaceLink): Transmission {
@@ -55,13 +69,19 @@ export class WriteWindow {
   /** Learns from the time that a frame has taken until its last outcome. */
   answered({ bytes, sentAtMs, aheadBytes }: Transmission, minRttMs: number): void {
     if (bytes < bulkFrameBytesMin) return;
-    const tookMs = this.#clock.monotonic() - sentAtMs;
+    const nowMs = this.#clock.monotonic();
+    const tookMs = nowMs - sentAtMs;
+    const msPerByte = (nowMs - Math.max(sentAtMs, this.#answeredAtMs)) / bytes;
+    const backlogMs = Math.min(msPerByte * (this.#bulkBytes - bytes), pipeLimits.backlogMs.max);
+    this.#answeredAtMs = nowMs;
+    this.#backlogUntilMs = backlogMs < pipeLimits.backlogMs.min ? nowMs : nowMs + backlogMs;
     this.#pipe.answered({ bytes, tookMs, aheadBytes }, minRttMs);
   }
 
   /** Call it once for each transmission, however it has ended. */
   end({ bytes }: Transmission): void {
     this.#count(bytes, -1);
+    if (this.#bulkBytes === 0) this.#backlogUntilMs = Number.NEGATIVE_INFINITY;
   }
 
   #count(bytes: number, sign: 1 | -1): void {

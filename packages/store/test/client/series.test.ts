@@ -130,23 +130,28 @@ describe("a series to distant data nodes", () => {
     }, distant));
 });
 
-test("when a full link falls from 100 to 1 Mbit/s, no request fails and no lock is lost", () =>
+test.each([
+  { what: "no request times out", holdsLock: false },
+  { what: "no lock is lost", holdsLock: true },
+])("when a full link falls from 100 to 1 Mbit/s, $what", { tags: "slow" }, ({ holdsLock }) =>
   inCluster(
     async (cluster) => {
       await cluster.dataNodes(1);
       const node = await cluster.client();
       const [lines, notes] = [await node.open(Lines), await node.open(Notes)];
       cluster.memory.change({ bytesPerSecond: 12_500_000 });
-      await using lock = await node.lock("held");
+      await using lock = holdsLock ? await node.lock("held") : undefined;
+      await lines.pushMany(partsOf(60));
       let isOver = false;
-      const pushing = lines.pushMany(partsOf(45)).finally(() => {
+      const pushing = lines.pushMany(partsOf(60)).finally(() => {
         isOver = true;
       });
-      await cluster.sleep(400);
+      await cluster.sleep(200);
       cluster.memory.change({ bytesPerSecond: 125_000 });
-      while (!isOver) await cluster.within(6_000, notes.get("a"));
+      while (!isOver) await notes.get("a");
       await pushing;
-      expect(lock.signal.aborted).toBe(false);
+      expect([await lines.size(), lock?.signal.aborted ?? false]).toEqual([120, false]);
     },
-    { latencyMs: [10, 10] },
-  ));
+    { latencyMs: [75, 75] },
+  ),
+);

@@ -4,6 +4,7 @@ import { World } from "@mosaik/testing";
 import { describe, expect, test } from "vitest";
 import type { RoutedWrite } from "../../src/client/requests.ts";
 import { WriteSession } from "../../src/client/write-session.ts";
+import { WriteWindow } from "../../src/client/write-window.ts";
 import { joinParts, type WriteFrame } from "../../src/engine/frames.ts";
 import { beginWriteOutcome, encodeFailure } from "../../src/engine/requests.ts";
 import type { KeyspaceLink } from "../../src/engine/wire.ts";
@@ -34,7 +35,7 @@ async function sendFirstWrite(version = 2) {
       explain: () => outage,
       waitedMs: () => 0,
     },
-    [],
+    new WriteWindow(world.clock(), [], () => false),
     () => sent.length + 1,
     { holdsUp: () => false, add: () => {} },
   );
