@@ -3,12 +3,15 @@
 // first owner is the array that was allocated. Other views of the buffer, slabs and an application's bytes own nothing,
 // so freeing them has no effect. A buffer that nobody frees is left to the garbage collector.
 
-/**
- * Smaller buffers are left to the garbage collector. The first buffer that is freed makes loops over bytes slower in the
- * whole process, so batches of small values stay below this size. The setup of our tests lowers it to 0.
- */
+/** Smaller buffers are left to the garbage collector. The setup of our tests lowers this size to 0. */
 export const freedBytesMin: number =
-  Reflect.get(globalThis, Symbol.for("mosaik.tests.freedBytesMin")) ?? 32 * 1_024;
+  Reflect.get(globalThis, Symbol.for("mosaik.tests.freedBytesMin")) ?? 8 * 1_024;
+
+/**
+ * The first buffer that is freed makes loops over bytes slower in the whole process. So nothing is freed before a buffer
+ * of four times that size, which a batch of small writes does not reach.
+ */
+let isFreeing = false;
 
 const owned = new WeakMap<object, ArrayBufferLike[]>();
 
@@ -46,6 +49,9 @@ export function freeBytes(owner: unknown): void {
   const buffers = owned.get(owner as object); // a weak map has no entry for a primitive
   if (buffers === undefined) return;
   owned.delete(owner as object);
-  // No buffer here is shared between threads. Older browsers cannot free one.
-  for (const buffer of buffers) (buffer as ArrayBuffer).transfer?.(0);
+  for (const buffer of buffers) {
+    isFreeing ||= buffer.byteLength >= 4 * freedBytesMin;
+    // No buffer here is shared between threads. Older browsers cannot free one.
+    if (isFreeing) (buffer as ArrayBuffer).transfer?.(0);
+  }
 }

@@ -114,7 +114,7 @@ export class DiskEngine implements Engine {
   #saving: Saving | undefined;
   #failure: MosaikError | undefined;
   #closing: Promise<void> | undefined;
-  /** Set during {@link lend}: the values that were handed out, and own their buffers. */
+  /** Set during {@link lend}: the values that were got or set, and own their buffers. */
   #lent: Uint8Array[] | undefined;
 
   /**
@@ -158,7 +158,7 @@ export class DiskEngine implements Engine {
     return this.#changed.size * this.#limits.blockBytes + valueBytes + rows * bookkeepingBytes;
   }
 
-  /** Runs a command or a read, and then frees the large values that it has got. It must keep no view of any value. */
+  /** Runs a command or a read, and then frees the large values that it has got or set. It must keep no view of any value. */
   lend<Result>(run: () => Result): Result {
     const outer = this.#lent;
     const lent: Uint8Array[] = [];
@@ -187,7 +187,7 @@ export class DiskEngine implements Engine {
     const payload =
       entry instanceof RowEntry && entry.undo?.key === key
         ? this.#putBack(former, entry.undo)
-        : this.#replaceValue(former, entry.value);
+        : this.#replaceValue(former, this.#freeLater(entry.value));
     if (isNew) block.insert(at, key, entry, payload);
     else block.replace(at, entry, payload);
     const isAscending = isNew && at === block.afterLastInsert;
@@ -351,22 +351,22 @@ export class DiskEngine implements Engine {
 
   #entry(block: EntryBlock, at: number): Entry {
     const pointer = block.pointer(at);
-    if (pointer === undefined) return entryOf(block, at, this.#handOut(copyOf(block.value(at))));
+    if (pointer === undefined) return entryOf(block, at, this.#freeLater(copyOf(block.value(at))));
     const unsaved = this.#newValues.byId.get(pointer.id) ?? this.#savingValues.byId.get(pointer.id);
     if (unsaved !== undefined && unsaved.length <= overwrittenBytesMax)
-      return entryOf(block, at, this.#handOut(copyOf(unsaved)));
+      return entryOf(block, at, this.#freeLater(copyOf(unsaved)));
     // A commit loads only the large values in advance, and must not fail after it has begun to tell the watchers.
     if (pointer.bytes <= largeValueBytes)
-      return entryOf(block, at, this.#handOut(this.#readValue(this.#rows, pointer)));
+      return entryOf(block, at, this.#freeLater(this.#readValue(this.#rows, pointer)));
     const generation = this.#generation;
     const header = { version: block.version(at), expiresAt: block.expiresAt(at) };
     return new RowEntry(header, pointer.bytes, block.leadingNumber(at), () => {
       invariant(generation === this.#generation, "a value is loaded in the turn that has found it");
-      return this.#handOut(unsaved ? copyOf(unsaved) : this.#readValue(this.#rows, pointer));
+      return this.#freeLater(unsaved ? copyOf(unsaved) : this.#readValue(this.#rows, pointer));
     });
   }
 
-  #handOut(value: Uint8Array): Uint8Array {
+  #freeLater(value: Uint8Array): Uint8Array {
     if (ownsBytes(value)) this.#lent?.push(value);
     return value;
   }

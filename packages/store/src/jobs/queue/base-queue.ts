@@ -5,6 +5,7 @@ import {
   checkOptions,
   checkType,
   clampedDate,
+  freeBytes,
   inBatches,
   inSpan,
   waitOptions,
@@ -182,7 +183,9 @@ export class BaseQueue<Value, Result, Input> {
     try {
       const output = await addOne(this.#client, this.#queue, sent, options?.signal);
       if ("record" in output) return Object.assign(this.#format.job(output), { isNew: false });
-      return this.#format.added(job, output);
+      const added = this.#format.added(job, output);
+      freeBytes(job.value);
+      return added;
     } catch (error) {
       span?.fail(error);
       throw error;
