@@ -52,6 +52,7 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
     "packages/primitives/src/bytes.ts",
     "packages/primitives/src/codec/cbor.ts",
     "packages/primitives/src/codec/codec.ts",
+    "packages/primitives/src/limits/owned-bytes.ts",
   ],
   "packages/transport/src/connections/coordinates.ts": ["@mosaik/primitives"],
   "packages/transport/src/connections/half-open.ts": [],

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
+import { allocateBytes, writeBytes } from "../binary/writer.ts";
 import { allocateOwned, freeBytes, freedBytesMin, passBytes } from "./owned-bytes.ts";
-import { allocateBytes, writeBytes } from "./writer.ts";
 
 test("the tests run with buffers of every size being freed", () => {
   expect(freedBytesMin).toBe(0);
