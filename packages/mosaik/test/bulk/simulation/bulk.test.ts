@@ -16,7 +16,7 @@ it.each([
     reached: ["refusalsInMidSeries", "recordedItems"],
   },
   {
-    seed: 8,
+    seed: 80,
     title: "a fall from 100 Mbit/s to 1 fails no request and ends no lease",
     reached: ["fallsInMidTransfer", "smallRequests"],
   },
