@@ -42,9 +42,17 @@ function atDistance(run: (cluster: Cluster) => Promise<void>): () => Promise<voi
 
 /** Returns a function that counts the pages which data nodes have read from now on. */
 function countPages(): () => number {
-  const read = vi.spyOn(KeyspaceMachine.prototype, "read");
-  onTestFinished(() => read.mockRestore());
-  return () => read.mock.results.filter(({ value }) => value?.length > half.length).length;
+  const { read } = KeyspaceMachine.prototype;
+  const spy = vi.spyOn(KeyspaceMachine.prototype, "read");
+  onTestFinished(() => spy.mockRestore());
+  let count = 0;
+  spy.mockImplementation(function (this: KeyspaceMachine, ...args) {
+    const outcome = read.apply(this, args);
+    // An outcome is freed once it has been sent, so it is measured at once.
+    if (outcome !== undefined && outcome.length > half.length) count++;
+    return outcome;
+  });
+  return () => count;
 }
 
 async function roundTripsOf({ world }: Cluster, work: () => Promise<unknown>): Promise<number> {
@@ -163,6 +171,18 @@ test(
     expect(await fetchedBy(until("03"))).toBe(2);
     expect(await fetchedBy(until("19"))).toBeLessThanOrEqual(20);
     expect(await fetchedBy(() => collect(far.keys({ limit: 30 })))).toBe(15);
+  }),
+);
+
+test(
+  "a replay of five pages takes three round trips",
+  atDistance(async (cluster) => {
+    const { server, node } = await distant(cluster);
+    await (await server.open(Events)).appendMany(range(0, 9).map(() => ({ value: half })));
+    const log = await node.open(Events);
+    const replay = async () => expect(await collect(log.read({ follow: false }))).toHaveLength(9);
+    await replay(); // The client finds the log.
+    expect(await roundTripsOf(cluster, replay)).toBeCloseTo(3, 0);
   }),
 );
 
