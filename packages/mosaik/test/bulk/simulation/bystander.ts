@@ -7,10 +7,10 @@ import type { Scene } from "./scene.ts";
 const Notes = defineMap("notes", { schema: z.string() });
 
 /**
- * Holds a lock, and makes small reads and writes beside the transfers of its node, until the first trouble that could
+ * May hold a lock, and makes small reads and writes beside the transfers of its node, until the first trouble that could
  * excuse a failure. The writes need no room, so not even a refusal of a bulk write may fail them.
  *
- * @returns Once it has the lock and its entry.
+ * @returns Once it has its entry and its lock.
  */
 export async function startBystander(scene: Scene, process: Process): Promise<void> {
   const { sim } = scene;
@@ -20,8 +20,8 @@ export async function startBystander(scene: Scene, process: Process): Promise<vo
   };
   const notes = await node.open(Notes);
   await notes.set(machine.name, "present");
-  const { signal } = await node.lock(machine.name);
-  signal.addEventListener("abort", () => complain(`has lost its lock: ${signal.reason}`));
+  const signal = scene.plan.hasLocks ? (await node.lock(machine.name)).signal : undefined;
+  signal?.addEventListener("abort", () => complain(`has lost its lock: ${signal.reason}`));
 
   const repeat = async (request: () => Promise<unknown>): Promise<void> => {
     for (; !scene.isTroubled; await sleep(clock, 300)) {

@@ -38,6 +38,8 @@ export interface Plan {
    */
   readonly story: "faults" | "full" | "fall";
   readonly dataNodes: number;
+  /** A lease keeps the windows of its node smaller, so only half of the falls have one. */
+  readonly hasLocks: boolean;
   /** The round trip between a worker and any other machine, in milliseconds. */
   readonly roundTripMs: number;
   /** The size of each transfer. */
@@ -74,7 +76,7 @@ const roundTripsMs = [1, 20, 60, 150, 5, 20, 150] as const;
 /** The stories and the round trips take turns, so that any 28 seeds in a row have all their combinations. */
 export function planOf(dice: Dice, seed: number): Plan {
   const roundTripMs = roundTripsMs[seed % roundTripsMs.length] ?? 0;
-  if (seed % 4 === 0) return planFall(dice, roundTripMs);
+  if (seed % 4 === 0) return planFall(dice, roundTripMs, seed % 8 === 0);
   const story = seed % 4 === 2 ? "full" : "faults";
   const isCalm = story === "full" && dice.chance(0.5);
   // A transfer takes some round trips, and 25 ms for its bytes.
@@ -95,17 +97,24 @@ export function planOf(dice: Dice, seed: number): Plan {
     };
   };
   const episodes = Array.from({ length: 3 }, drawEpisode);
-  return { story, dataNodes: dice.pick([1, 3, 3]), roundTripMs, bytes: 3e6, episodes };
+  return {
+    story,
+    dataNodes: dice.pick([1, 3, 3]),
+    hasLocks: false,
+    roundTripMs,
+    bytes: 3e6,
+    episodes,
+  };
 }
 
-function planFall(dice: Dice, roundTripMs: number): Plan {
+function planFall(dice: Dice, roundTripMs: number, hasLocks: boolean): Plan {
   const transfers = dice.sample(kinds, dice.pick([1, 1, 2])).map((kind): Transfer => {
     return { kind, worker: 0, shape: dice.pick(["small", "medium"]), abortAfterMs: undefined };
   });
   // By then, the windows have grown to what the link takes.
   const troubleAfterMs = 6 * roundTripMs + dice.between(150, 400);
   const episode = { transfers, trouble: "collapse", troubleAfterMs, troubleMs: 40_000 } as const;
-  return { story: "fall", dataNodes: 1, roundTripMs, bytes: 12e6, episodes: [episode] };
+  return { story: "fall", dataNodes: 1, hasLocks, roundTripMs, bytes: 12e6, episodes: [episode] };
 }
 
 /** Whether a seed has a transfer of one of some kinds. */

@@ -42,6 +42,6 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     patches: [{ from: "if (calls.some(changes)) space.#drop(run);", to: "" }],
     violation: /missed its own write/,
     needs: (plan) => hasTransfer(plan, "writing-scan"),
-    seed: 13,
+    seed: 15,
   },
 ];
