@@ -78,6 +78,7 @@ export const encodingFiles: Readonly<Record<string, readonly string[]>> = {
     "streams/src/topics/frames.ts",
     "transport/src/connections/coordinates.ts",
     "transport/src/framing.ts",
+    "transport/src/link.ts",
   ],
   // These write straight to a file or a link, so a sample would need a running node.
   "only the recorded log, the frozen data or the upgrade test": [

@@ -19,17 +19,19 @@ export interface Transmission {
 export class WriteWindow {
   readonly #clock: Clock;
   readonly #all: readonly WriteWindow[];
-  readonly #holdsLease: () => boolean;
+  readonly #shortestLeaseMs: () => number;
   readonly #pipe = new PipeWindow();
   #peer: PeerId | undefined;
   #bytes = 0;
   #bulkBytes = 0;
+  /** The size of the latest large frame. */
+  #frameBytes = 0;
   #answeredAtMs = Number.NEGATIVE_INFINITY;
   #backlogUntilMs = Number.NEGATIVE_INFINITY;
 
   /** @param all - the windows of all sessions of this node, to which it adds itself. */
-  constructor(clock: Clock, all: WriteWindow[], holdsLease: () => boolean) {
-    this.#holdsLease = holdsLease;
+  constructor(clock: Clock, all: WriteWindow[], shortestLeaseMs: () => number) {
+    this.#shortestLeaseMs = shortestLeaseMs;
     this.#clock = clock;
     this.#all = all;
     all.push(this);
@@ -53,15 +55,15 @@ export class WriteWindow {
       bytes += other.#bytes;
       if (other.#bulkBytes > 0) sharers++;
     }
-    const { bytesMax, leasedBytesMax } = pipeLimits;
-    if (bytes >= leasedBytesMax && this.#all.some((one) => one.#holdsLease())) return false;
+    if (this.#bytes >= bytesMin && !this.#keepsLeases(bytes)) return false;
     // Without equal shares, the session that came first would take back all the room that its answers free.
-    return Math.max(bytes, sharers * this.#bytes) < bytesMax && !link.full;
+    return Math.max(bytes, sharers * this.#bytes) < pipeLimits.bytesMax && !link.full;
   }
 
   begin(id: number, bytes: number, link: KeyspaceLink): Transmission {
     const aheadBytes = this.#bulkBytes;
     this.#peer = link.peer;
+    if (bytes >= bulkFrameBytesMin) this.#frameBytes = bytes;
     this.#count(bytes, 1);
     return { id, bytes, sentAtMs: this.#clock.monotonic(), aheadBytes };
   }
@@ -74,7 +76,9 @@ export class WriteWindow {
     const msPerByte = (nowMs - Math.max(sentAtMs, this.#answeredAtMs)) / bytes;
     const backlogMs = Math.min(msPerByte * (this.#bulkBytes - bytes), pipeLimits.backlogMs.max);
     this.#answeredAtMs = nowMs;
-    this.#backlogUntilMs = backlogMs < pipeLimits.backlogMs.min ? nowMs : nowMs + backlogMs;
+    if (backlogMs >= pipeLimits.backlogMs.min) this.#backlogUntilMs = nowMs + backlogMs;
+    // Late answers come in bunches, so only a prompt answer shows that a backlog is gone.
+    else if (tookMs < pipeLimits.backlogMs.min) this.#backlogUntilMs = nowMs;
     this.#pipe.answered({ bytes, tookMs, aheadBytes }, minRttMs);
   }
 
@@ -82,6 +86,12 @@ export class WriteWindow {
   end({ bytes }: Transmission): void {
     this.#count(bytes, -1);
     if (this.#bulkBytes === 0) this.#backlogUntilMs = Number.NEGATIVE_INFINITY;
+  }
+
+  /** Whether the node's leases would outlast a collapse of the link, with a further frame like the latest under way. */
+  #keepsLeases(bytes: number): boolean {
+    const leaseMs = Math.min(...this.#all.map((one) => one.#shortestLeaseMs()));
+    return this.#pipe.keepsLease(bytes + this.#frameBytes, leaseMs);
   }
 
   #count(bytes: number, sign: 1 | -1): void {

@@ -71,7 +71,7 @@ export const configureBoundsSignature: Signature<Bounds, void> = {
 };
 
 /** Sets some bounds for good. It is never refused for lack of room, because it is a way to make room. */
-export const configureBounds: WriteOperation<Bounds, void> = defineWrite({
+const configureBounds: WriteOperation<Bounds, void> = defineWrite({
   ...configureBoundsSignature,
   needs: "manage",
   allowance: "always",

@@ -131,16 +131,17 @@ describe("a series to distant data nodes", () => {
 });
 
 test.each([
-  { what: "no request times out", holdsLock: false },
-  { what: "no lock is lost", holdsLock: true },
-])("when a full link falls from 100 to 1 Mbit/s, $what", { tags: "slow" }, ({ holdsLock }) =>
+  { what: "no request times out", leaseMs: undefined },
+  { what: "no lock is lost", leaseMs: 10_000 },
+  { what: "no lock with a short lease is lost", leaseMs: 5_000 },
+])("when a full link falls from 100 to 1 Mbit/s, $what", { tags: "slow" }, ({ leaseMs }) =>
   inCluster(
     async (cluster) => {
       await cluster.dataNodes(1);
       const node = await cluster.client();
       const [lines, notes] = [await node.open(Lines), await node.open(Notes)];
       cluster.memory.change({ bytesPerSecond: 12_500_000 });
-      await using lock = holdsLock ? await node.lock("held") : undefined;
+      await using lock = leaseMs ? await node.lock("held", { leaseMs }) : undefined;
       await lines.pushMany(partsOf(60));
       let isOver = false;
       const pushing = lines.pushMany(partsOf(60)).finally(() => {

@@ -35,7 +35,7 @@ async function sendFirstWrite(version = 2) {
       explain: () => outage,
       waitedMs: () => 0,
     },
-    new WriteWindow(world.clock(), [], () => false),
+    new WriteWindow(world.clock(), [], () => Number.POSITIVE_INFINITY),
     () => sent.length + 1,
     { holdsUp: () => false, add: () => {} },
   );

@@ -11,7 +11,7 @@ async function fill(...peers: string[]): Promise<number[]> {
   const world = new World({ seed: 1 });
   const all: WriteWindow[] = [];
   const sessions = peers.map((peer) => ({
-    window: new WriteWindow(world.clock(), all, () => false),
+    window: new WriteWindow(world.clock(), all, () => Number.POSITIVE_INFINITY),
     link: { peer, full: false } as KeyspaceLink, // all that a window reads
     sent: [] as Transmission[],
   }));

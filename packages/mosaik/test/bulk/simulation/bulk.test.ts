@@ -20,6 +20,11 @@ it.each([
     title: "a fall from 100 Mbit/s to 1 fails no request and ends no lease",
     reached: ["fallsInMidTransfer", "smallRequests"],
   },
+  {
+    seed: 20,
+    title: "the same fall fails no request of a node whose window no lease narrows",
+    reached: ["fallsInMidTransfer", "smallRequests"],
+  },
 ])("$title (seed $seed)", async ({ seed, reached }) => {
   const { violations, errors, counts } = await simulate([bulk], seed);
   expect([...errors, ...violations]).toEqual([]);

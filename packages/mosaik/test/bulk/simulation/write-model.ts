@@ -3,7 +3,7 @@ import type { WriteKind } from "./plan.ts";
 import { refusals } from "./scene.ts";
 
 /** How a call has ended. It stays `open` if its process has died. */
-export type Ending =
+type Ending =
   | { readonly state: "open" }
   /** An append also returns the offset of each event. */
   | { readonly state: "done"; readonly offsets: readonly number[] | undefined }

@@ -228,7 +228,7 @@ export const promoteClaimSignature: Signature<Promotion, void> = {
 };
 
 /** Moves a candidate to an earlier class. It does nothing if that claim has ended, or has got the lock. */
-export const promoteClaim: WriteOperation<Promotion, void> = defineWrite({
+const promoteClaim: WriteOperation<Promotion, void> = defineWrite({
   ...promoteClaimSignature,
   needs: ({ name }, { collection }) => [needToHold(sortOf(collection), name)],
   allowance: "locks",
