@@ -34,6 +34,8 @@ export interface Subject {
   readonly titles: Readonly<Record<string, string>>;
   /** The column headings of the sides other than ours. */
   readonly sides: Readonly<Record<string, string>>;
+  /** What some of those sides are. A report explains a side only if its stored results have it. */
+  readonly sideNotes?: Readonly<Record<string, string>>;
   /** The npm packages of the other sides, whose versions the report states. */
   readonly packages: readonly string[];
   /** True if it accepts `--rounds`. */
@@ -49,6 +51,11 @@ function namesOf(cases: Subject["cases"]): string[] {
 }
 
 const nats = "@nats-io/transport-node";
+
+const floorNote =
+  "**The floor** is Node.js without any library: a server that sends each message back over TLS, after one synced write unless it is a read. " +
+  "Beside three data nodes, a second server syncs each write too, and a read asks both at once. " +
+  "It blocks while it syncs, and cannot look anything up or recover, so it is a limit and no alternative.";
 
 const mainStreamCases = [
   "typed-text-64-1to1",
@@ -133,6 +140,11 @@ export const subjects: Readonly<Record<string, Subject>> = {
       "growth-jobs": "Running jobs from a large backlog",
     },
     sides: speedSides,
+    sideNotes: {
+      redisTls:
+        "**Redis and BullMQ with TLS** encrypt the connections of their clients and replicas, and are otherwise the same.",
+      floor: floorNote,
+    },
     packages: ["ioredis", "bullmq", "etcd3", "pg"],
     hasRoundsOption: true,
   },
@@ -165,6 +177,7 @@ export const subjects: Readonly<Record<string, Subject>> = {
       "growth-log": "A log grows from 5 MB to 5 GB, and is replayed beside single appends",
     },
     sides: speedSides,
+    sideNotes: { floor: floorNote },
     packages: ["@nats-io/jetstream"],
     hasRoundsOption: true,
   },
@@ -358,6 +371,11 @@ export const subjects: Readonly<Record<string, Subject>> = {
       http: "node:http",
       traced: "With tracing",
       metered: "With tracing and metrics",
+      floor: speedSides.floor,
+    },
+    sideNotes: {
+      floor:
+        "**The floor** is Node.js without any library. Its handlers only send each message back over TLS.",
     },
     packages: [nats, "moleculer", "@grpc/grpc-js"],
   },

@@ -6,6 +6,7 @@ import type { BenchCase, Figures, Seats } from "../run-cases.ts";
 import { selectSides } from "../select.ts";
 import { median, medianRatio } from "../statistics.ts";
 import { inTurns } from "../turns.ts";
+import { usualWarmUpCount } from "../warm-up.ts";
 import {
   type ClientCalls,
   type FollowerCalls,
@@ -27,10 +28,7 @@ export const benchCases: readonly BenchCase[] = [
   { name: "followers", run: followers },
 ];
 
-/**
- * The warm-up is long because one request at a time makes only a few hundred calls a second, and V8 optimizes a function
- * after thousands. With three seconds, the lock was measured while four processes were still compiling, at half its rate.
- */
+/** The cases without another side warm up for a time. */
 function planOf({ quick }: BenchOptions): { warmUpMs: number; rounds: number; ms: number } {
   return quick ? { warmUpMs: 6_000, rounds: 3, ms: 500 } : { warmUpMs: 10_000, rounds: 5, ms: 800 };
 }
@@ -59,14 +57,16 @@ async function measure(
 
 function besideEtcd(name: string, workload: Workload, pending: number): BenchCase {
   const run = async (options: BenchOptions, seats: Seats): Promise<Figures> => {
-    const { warmUpMs, rounds, ms } = planOf(options);
+    const { rounds, ms } = planOf(options);
     const sides = chooseSides(options);
     await using deployment = await Deployment.create(seats);
     const clients = await Promise.all(sides.map((side) => deployment.client(side)));
-    for (const [index, client] of clients.entries()) {
-      // The servers of etcd are compiled ahead of time, so a quick run saves time on their warm-up.
-      const isShort = options.quick && sides[index] !== "ours";
-      await client.call("run", { workload, pending, ms: isShort ? warmUpMs / 2 : warmUpMs });
+    // Operations in batches reach much of the code only once for each batch.
+    const warmUpCount = pending === 1 ? usualWarmUpCount : 100_000;
+    for (const client of clients) {
+      for (let left = warmUpCount; left > 0; )
+        left -= (await client.call("run", { workload, pending, ms: 10_000, countMax: left }))
+          .operations;
     }
     const found = await inTurns(clients, rounds, (client) =>
       measure(deployment, client, { workload, pending, ms }),
@@ -81,6 +81,7 @@ function besideEtcd(name: string, workload: Workload, pending: number): BenchCas
         oursClientCpuUs: medianOf(ours, "clientCpuUs"),
         oursDataNodesCpuUs: medianOf(ours, "dataNodesCpuUs"),
       }),
+      warmUpCount,
     };
   };
   return { name, run };

@@ -63,6 +63,8 @@ export interface ClientCalls {
       readonly pending: number;
       readonly ms: number;
       readonly perSecond?: number;
+      /** Ends the run after this many operations, even if there is time left. */
+      readonly countMax?: number;
     };
     readonly answer: Run;
   };

@@ -29,7 +29,7 @@ const answers: Answers<ClientCalls> = {
     prepare = await openSide(side, access);
     return null;
   },
-  async run({ workload, pending, ms, perSecond }) {
+  async run({ workload, pending, ms, perSecond, countMax }) {
     const { operate } = await prepareOnce(workload);
     const [startUs, startCpuUs] = [nowUs(), cpuUs()];
     const pacedTimesUs: number[] = [];
@@ -40,7 +40,12 @@ const answers: Answers<ClientCalls> = {
       await operate(number);
       pacedTimesUs.push(nowUs() - beganUs);
     };
-    const kept = await keepPending(pending, ms, perSecond === undefined ? operate : paced);
+    const kept = await keepPending(
+      pending,
+      ms,
+      perSecond === undefined ? operate : paced,
+      countMax,
+    );
     const usedCpuUs = cpuUs() - startCpuUs;
     const timesUs = perSecond === undefined ? kept.timesUs : pacedTimesUs;
     const operations = timesUs.length;

@@ -6,6 +6,7 @@ import { selectSides } from "../select.ts";
 import { medianRatio } from "../statistics.ts";
 import { startBroker } from "../streams/broker.ts";
 import { inTurns } from "../turns.ts";
+import { usualWarmUpCount } from "../warm-up.ts";
 import type { Calls, Load, SideName } from "./calls.ts";
 import { type UploadCalls, type UploadSideName, uploadBytes } from "./uploads.ts";
 
@@ -21,7 +22,7 @@ function caseOf(kind: string, pending: number, measure: typeof run): BenchCase {
 }
 
 const program = new URL("./worker.ts", import.meta.url);
-const sideNames: readonly SideName[] = ["ours", "nats", "moleculer", "grpc"];
+const sideNames: readonly SideName[] = ["ours", "nats", "moleculer", "grpc", "floor"];
 const uploadProgram = new URL("./upload-worker.ts", import.meta.url);
 const uploadSideNames: readonly UploadSideName[] = ["ours", "http"];
 const tracedSideNames: readonly SideName[] = ["ours", "traced", "metered"];
@@ -29,7 +30,9 @@ const handlers = ["handler-1", "handler-2"];
 
 /** One caller and two handlers on loopback, each a process; the sides take turns. */
 async function run(options: BenchOptions, seats: Seats, pending: number): Promise<Figures> {
-  const wanted = chosenSides(sideNames, options);
+  const wanted = chosenSides(sideNames, options).filter(
+    (side) => side !== "floor" || pending === 1,
+  );
   const broker = wanted.includes("nats") ? await startBroker() : undefined;
   try {
     const sides = wanted.filter((side) => side !== "nats" || broker !== undefined);
@@ -48,10 +51,11 @@ async function run(options: BenchOptions, seats: Seats, pending: number): Promis
     }
     const [rounds, ms] = options.quick ? [5, 500] : [7, 2_000];
     const load = (side: SideName) => caller.call("load", { side, pending, ms });
-    const warmUp = { pending, ms: callTimeoutMs, countMax: pending === 1 ? 5_000 : 30_000 };
+    const warmUpCount = pending === 1 ? usualWarmUpCount : 30_000;
+    const warmUp = { pending, ms: callTimeoutMs, countMax: warmUpCount };
     for (const side of sides) await caller.call("load", { side, ...warmUp });
     const found = await inTurns(sides, rounds, load);
-    return compareSides(sides, found);
+    return { ...compareSides(sides, found), warmUpCount };
   } finally {
     await broker?.close();
   }

@@ -34,7 +34,7 @@ export interface Load {
 }
 
 /** The sides: ours, ours with OpenTelemetry, and the peers. */
-export type SideName = "ours" | "traced" | "metered" | "nats" | "moleculer" | "grpc";
+export type SideName = "ours" | "traced" | "metered" | "nats" | "moleculer" | "grpc" | "floor";
 
 /** The input of a call, which has about 64 bytes as JSON. */
 export const Order = z.object({ sku: z.string(), count: z.number(), customer: z.string() });

@@ -21,6 +21,8 @@ async function sideOf(name: SideName): Promise<CallSide> {
       return (await import("./sides/moleculer.ts")).moleculerSide;
     case "grpc":
       return (await import("./sides/grpc.ts")).grpcSide;
+    case "floor":
+      return (await import("./sides/floor.ts")).floorSide;
   }
 }
 

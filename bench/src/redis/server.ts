@@ -14,6 +14,14 @@ export function hasRedis(met?: BenchOptions["met"]): boolean {
   return status === 0;
 }
 
+/** True if that server was also built with TLS. */
+export function hasRedisWithTls(met?: BenchOptions["met"]): boolean {
+  if (!hasRedis(met)) return false;
+  // Without any port it ends at once, and a build without TLS ends even earlier, at the unknown option.
+  const flags = ["--port", "0", "--tls-port", "0"];
+  return spawnSync("redis-server", flags, { encoding: "utf8" }).stdout.includes("not listen");
+}
+
 /** Starts a Redis server that keeps its log in a directory, and returns the path of its socket. The reaper ends it. */
 export async function startRedis(directory: string, reaper: ProcessReaper): Promise<string> {
   const socket = join(directory, "redis.sock");

@@ -9,8 +9,10 @@ interface Row {
   readonly case: string;
   /** The rate to show, as its name follows the side in the results. */
   readonly rate: string;
-  /** The side to compare with, and what the table calls it. */
-  readonly peer: readonly [side: string, title: string];
+  /** The side to compare with, what the table calls it, and where it guarantees less than mosaik. */
+  readonly peer: readonly [side: string, title: string, weakness?: string];
+  /** Further sides, each of which gets a row if the stored results have it. */
+  readonly also?: readonly Row["peer"][];
 }
 
 /** Where the figures of a row come from. */
@@ -22,10 +24,24 @@ const natsMsgpackr = ["nats", "NATS with msgpackr"] as const;
 const redis = ["redis", "Redis"] as const;
 const jetStream = ["jetstream", "NATS JetStream"] as const;
 const syncedJetStream = ["jetstream", "NATS JetStream, sync always"] as const;
-const unsyncedJetStream = ["jetstreamDefault", "NATS JetStream, no sync"] as const;
+const unsyncedJetStream = [
+  "jetstreamDefault",
+  "NATS JetStream, no sync",
+  "A power cut can lose confirmed events",
+] as const;
 const bullmq = ["bullmq", "BullMQ"] as const;
+const tlsRedis = ["redisTls", "Redis with TLS"] as const;
 const threeRedis = ["redisReplicated", "Redis with two replicas"] as const;
-const threeBullmq = ["bullmqReplicated", "BullMQ with two replicas"] as const;
+const threeTlsRedis = ["redisReplicatedTls", "Redis with two replicas and TLS"] as const;
+const lostWrites = "A failover can lose confirmed writes";
+const staleReads = "A read can be stale after a failover";
+const repeatedJobs = "A failover can lose added jobs and repeat completed ones";
+const threeBullmq = ["bullmqReplicated", "BullMQ with two replicas", repeatedJobs] as const;
+const floor = [
+  "floor",
+  "The floor: Node.js with TLS",
+  "It is only a limit, and recovers nothing",
+] as const;
 
 const data = { subject: "data", rate: "PerSecond" };
 const speed = { subject: "speed", rate: "PerSecond" };
@@ -45,7 +61,13 @@ const rows: readonly Row[] = [
   },
   { task: "Jobs of 200 kB", ...speed, case: "jobs-large", peer: bullmq },
   { task: "Jobs, run from a backlog", ...speed, case: "job-drain", peer: bullmq },
-  { task: "Adding jobs, one at a time", ...speed, case: "job-add-1", peer: bullmq },
+  {
+    task: "Adding jobs, one at a time",
+    ...speed,
+    case: "job-add-1",
+    peer: bullmq,
+    also: [["bullmqTls", "BullMQ with TLS"], floor],
+  },
   {
     task: "Replicated jobs, added 64 at a time",
     ...speed,
@@ -56,22 +78,39 @@ const rows: readonly Row[] = [
     task: "Replicated jobs, added 64 at a time",
     ...speed,
     case: "jobs-64-replicated",
-    peer: ["bullmqEverysec", "BullMQ with two replicas, fsync every second"],
+    peer: [
+      "bullmqEverysec",
+      "BullMQ with two replicas, fsync every second",
+      "A crash can also lose a second of jobs",
+    ],
   },
   {
     task: "Replicated jobs, added one at a time",
     ...speed,
     case: "jobs-1-replicated",
     peer: threeBullmq,
+    also: [["bullmqReplicatedTls", "BullMQ with two replicas and TLS", repeatedJobs]],
   },
   { task: "Map writes, 128 at a time", ...speed, case: "set-128", peer: redis },
-  { task: "Map writes, one at a time", ...speed, case: "set-1", peer: redis },
+  {
+    task: "Map writes, one at a time",
+    ...speed,
+    case: "set-1",
+    peer: redis,
+    also: [tlsRedis, floor],
+  },
   { task: "Map writes of 200 kB", ...speed, case: "set-large", peer: redis },
   { task: "Map writes inside the data node", ...speed, case: "set-1-embedded", peer: redis },
   { task: "Map reads, 16 at a time", ...speed, case: "get-16", peer: redis },
-  { task: "Map reads, one at a time", ...speed, case: "get-1", peer: redis },
+  {
+    task: "Map reads, one at a time",
+    ...speed,
+    case: "get-1",
+    peer: redis,
+    also: [tlsRedis, floor],
+  },
   { task: "Map reads inside the data node", ...speed, case: "get-1-embedded", peer: redis },
-  { task: "One counter, 16 processes", ...speed, case: "counter", peer: redis },
+  { task: "One counter, 16 processes", ...speed, case: "counter", peer: redis, also: [tlsRedis] },
   { task: "Replicated map writes, 128 at a time", ...data, case: "writes-128", peer: etcd },
   {
     task: "Replicated map writes, one at a time",
@@ -83,7 +122,8 @@ const rows: readonly Row[] = [
     task: "Replicated map writes, one at a time",
     ...speed,
     case: "set-1-replicated",
-    peer: threeRedis,
+    peer: [...threeRedis, lostWrites],
+    also: [[...threeTlsRedis, lostWrites], floor],
   },
   { task: "Replicated map reads, 16 at a time", ...data, case: "reads-16", peer: etcd },
   { task: "Replicated map reads, one at a time", ...speed, case: "get-1-replicated", peer: etcd },
@@ -91,7 +131,8 @@ const rows: readonly Row[] = [
     task: "Replicated map reads, one at a time",
     ...speed,
     case: "get-1-replicated",
-    peer: threeRedis,
+    peer: [...threeRedis, staleReads],
+    also: [[...threeTlsRedis, staleReads], floor],
   },
   {
     task: "Replicated transactions on one key, 32 at a time",
@@ -99,7 +140,13 @@ const rows: readonly Row[] = [
     case: "busy-transactions",
     peer: ["postgres", "PostgreSQL with a synchronous standby"],
   },
-  { task: "Taking and releasing a replicated lock", ...data, case: "usual-lock", peer: etcd },
+  {
+    task: "Taking and releasing a replicated lock",
+    ...data,
+    case: "usual-lock",
+    peer: etcd,
+    also: [["bareEtcd", "etcd, minimal client"]],
+  },
   {
     task: "Commands of a replicated state machine, 128 at a time",
     subject: "machines",
@@ -109,7 +156,19 @@ const rows: readonly Row[] = [
   },
   { task: "Calls, 64 at a time", ...calls, case: "pending-64", peer: nats },
   { task: "Calls, 64 at a time", ...calls, case: "pending-64", peer: ["moleculer", "Moleculer"] },
-  { task: "Calls, one at a time", ...calls, case: "pending-1", peer: ["moleculer", "Moleculer"] },
+  {
+    task: "Calls, one at a time",
+    ...calls,
+    case: "pending-1",
+    peer: ["moleculer", "Moleculer"],
+    also: [floor],
+  },
+  {
+    task: "Calls with 64 KiB of bytes, 16 at a time",
+    ...calls,
+    case: "bytes-16",
+    peer: ["http", "`node:http`"],
+  },
   { task: "Pub/sub, objects of 100 bytes", ...topics, peer: redis },
   { task: "Pub/sub, objects of 100 bytes", ...topics, peer: nats },
   { task: "Stream, objects of 64 bytes", ...streams, case: "typed-text-64-1to1", peer: nats },
@@ -143,18 +202,25 @@ const rows: readonly Row[] = [
     case: "append-256",
     peer: jetStream,
   },
-  { task: "Appending events of 1 kB, one at a time", ...logs, case: "append-1", peer: jetStream },
+  {
+    task: "Appending events of 1 kB, one at a time",
+    ...logs,
+    case: "append-1",
+    peer: jetStream,
+    also: [unsyncedJetStream, floor],
+  },
   {
     task: "Appending and handling replicated events of 1 kB",
     ...logs,
     case: "events-256",
     peer: jetStream,
+    also: [unsyncedJetStream],
   },
   {
     task: "Appending and handling the events of one key",
     ...logs,
     case: "events-one-key",
-    peer: jetStream,
+    peer: [...jetStream, "A failed event does not hold back later ones"],
   },
   { task: "Recording small items", ...recording, case: "record-small", peer: syncedJetStream },
   { task: "Recording small items", ...recording, case: "record-small", peer: unsyncedJetStream },
@@ -205,17 +271,24 @@ const latencyRows: readonly Row[] = [
 export function comparisonTables(): string {
   const linkOf = ({ subject }: Row): string => `[${subject}](benchmarks/${subject}.md)`;
   return [
-    "| Task | mosaik, per second | Compared with | Ratio | Range | Report |",
-    "|---|--:|---|--:|--:|---|",
-    ...rows.map(
-      (row) =>
-        `| ${row.task} | ${figureCell(row, `ours${row.rate}`)} | ${row.peer[1]} | ${ratioCells(row)} | ${linkOf(row)} |`,
-    ),
+    "| Task | mosaik, per second | Compared with | Ratio | Range | Its weaker guarantee | Report |",
+    "|---|--:|---|--:|--:|---|---|",
+    ...rows
+      .flatMap(withFurtherSides)
+      .map(
+        (row) =>
+          `| ${row.task} | ${figureCell(row, `ours${row.rate}`)} | ${row.peer[1]} | ${ratioCells(row)} | ${row.peer[2] ?? ""} | ${linkOf(row)} |`,
+      ),
     "",
     "| From adding a job to its start, at 200 jobs a second | mosaik, median (ms) | p99 | BullMQ, median (ms) | p99 | Report |",
     "|---|--:|--:|--:|--:|---|",
     ...latencyRows.map((row) => `| ${row.task} | ${latencyCells(row)} | ${linkOf(row)} |`),
   ].join("\n");
+}
+
+function withFurtherSides(row: Row): Row[] {
+  const further = (row.also ?? []).map((peer) => ({ ...row, peer }));
+  return [row, ...further.filter((one) => ratiosOf(one).length > 0)];
 }
 
 /** The cases of a benchmark that the README shows. */

@@ -8,8 +8,10 @@ export const labels: Readonly<Record<string, string>> = {
   cpuMs: "CPU time (ms)",
   megabytes: "Memory (MB)",
   entries: "Entries",
+  warmUpCount: "Operations in the warm-up of each side",
 
   // speed
+  coldPerSecond: "Operations per second in the first tenth of the warm-up",
   allCpuUs: "CPU time of all processes per operation (µs)",
   serverMegabytes: "Resident memory of a server (MB)",
   clientMegabytes: "Resident memory of a client (MB)",

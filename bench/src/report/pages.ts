@@ -40,13 +40,19 @@ function tablesOf(name: string, subject: Subject, results: Results): string {
     `- Machine: ${machine}`,
     ...(peers.length === 0 ? [] : [`- Compared with: ${peers.join(", ")}`]),
   ];
+  const figures = Object.values(cases).flatMap((runs) =>
+    runs.flatMap((run) => Object.keys(run ?? {})),
+  );
+  const notes = Object.entries(subject.sideNotes ?? {})
+    .filter(([side]) => figures.some((figure) => figure.startsWith(side)))
+    .map(([, note]) => note);
   const sections = subject.cases.flatMap(({ name: one }) => {
     const runs = cases[one];
     return runs === undefined ? [] : caseSection(subject, one, runs);
   });
   // Only a terminal needs the padding, which would make one changed figure rewrite its whole table.
   const unpadded = sections.map((text) => text.replaceAll(/ +/g, " ").replaceAll(/-{3,}/g, "---"));
-  return [facts.join("\n"), ...unpadded].join("\n\n");
+  return [facts.join("\n"), ...notes, ...unpadded].join("\n\n");
 }
 
 function replaceGenerated(path: string, text: string): void {

@@ -3,13 +3,14 @@ import { compareSamples } from "../compare-sides.ts";
 import { hasEtcd } from "../etcd/members.ts";
 import type { BenchOptions } from "../options.ts";
 import { hasPostgres } from "../postgres.ts";
-import { hasRedis } from "../redis/server.ts";
+import { hasRedis, hasRedisWithTls } from "../redis/server.ts";
 import type { BenchCase, Figures, Seats } from "../run-cases.ts";
 import { selectSides } from "../select.ts";
+import { usualWarmUpCount } from "../warm-up.ts";
 import { hasNats, jetStream } from "./jetstream-servers.ts";
 import { idle, inRounds, largeLog, type Measure, type Side } from "./measure.ts";
-import { etcd, mosaik, postgres, redis, Site, type StartSystem } from "./systems.ts";
-import { besideReader, calls, counter, drain, jobs } from "./workloads.ts";
+import { etcd, floor, mosaik, postgres, redis, Site, type StartSystem } from "./systems.ts";
+import { besideReader, calls, counter, drain, jobs, type Workload } from "./workloads.ts";
 
 /** The column headings of the sides other than ours. */
 export const sideTitles = {
@@ -18,6 +19,11 @@ export const sideTitles = {
   redisReplicated: "Redis, three servers",
   bullmqReplicated: "BullMQ, three servers",
   bullmqEverysec: "BullMQ, three servers, fsync every second",
+  redisTls: "Redis with TLS",
+  bullmqTls: "BullMQ with TLS",
+  redisReplicatedTls: "Redis with TLS, three servers",
+  bullmqReplicatedTls: "BullMQ with TLS, three servers",
+  floor: "The floor",
   etcd: "etcd",
   postgres: "PostgreSQL with a synchronous standby",
   jetstream: "JetStream, sync always",
@@ -43,8 +49,22 @@ const withThreeBullmq: NamedSide = { ...withThreeRedis, name: "bullmqReplicated"
 const withEverysec: NamedSide = {
   ...withRedis,
   name: "bullmqEverysec",
-  start: redis(3, "everysec"),
+  start: redis(3, { sync: "everysec" }),
 };
+const withTlsRedis: NamedSide = {
+  name: "redisTls",
+  start: redis(1, { hasTls: true }),
+  isInstalled: hasRedisWithTls,
+};
+const withTlsBullmq: NamedSide = { ...withTlsRedis, name: "bullmqTls" };
+const withThreeTlsRedis: NamedSide = {
+  ...withTlsRedis,
+  name: "redisReplicatedTls",
+  start: redis(3, { hasTls: true }),
+};
+const withThreeTlsBullmq: NamedSide = { ...withThreeTlsRedis, name: "bullmqReplicatedTls" };
+const withFloor: NamedSide = { name: "floor", start: floor(1) };
+const withReplicatedFloor: NamedSide = { name: "floor", start: floor(3) };
 const withEtcd: NamedSide = { name: "etcd", start: etcd, isInstalled: hasEtcd };
 const withPostgres: NamedSide = { name: "postgres", start: postgres, isInstalled: hasPostgres };
 const log = mosaik(3, { isLog: true });
@@ -58,76 +78,86 @@ const withJetStream: NamedSide[] = [
   { name: "jetstreamDefault", start: jetStream("default"), isInstalled: hasNats },
 ];
 const large = { bytes: 200_000 };
+/** The time of a large value goes into its bytes, and the usual warm-up would write 4 GB on each side. */
+const largeWarmUpCount = 1_000;
 const moderateLoad = jobs(2, { perSecond: 200 });
 
-/** The cases, in the order in which they run. The last argument of `inRounds` is the size of the warm-up. */
+/** The cases, in the order in which they run. The number after a workload is the size of its warm-up. */
 export const benchCases: readonly BenchCase[] = [
-  compare("set-1", inRounds(calls("set", 1), 5_000), single, withRedis),
+  compare("set-1", oneAtATime(calls("set", 1)), single, withRedis, withTlsRedis, withFloor),
   compare("set-128", inRounds(calls("set", 128), 100_000), single, withRedis),
   compare(
     "set-1-replicated",
-    inRounds(calls("set", 1, 1_000), 3_000),
+    oneAtATime(calls("set", 1, 1_000)),
     replicated,
     withEtcd,
     withThreeRedis,
+    withThreeTlsRedis,
+    withReplicatedFloor,
   ),
-  compare("set-1-embedded", inRounds(calls("set", 1), 5_000), embedded, withRedis),
-  compare("set-large", inRounds(calls("set", 4, 100, large), 1_000), single, withRedis),
+  compare("set-1-embedded", inRounds(calls("set", 1)), embedded, withRedis),
+  compare("set-large", inRounds(calls("set", 4, 100, large), largeWarmUpCount), single, withRedis),
   compare("set-beside-reader", inRounds(besideReader(calls("set", 128)), 100_000), single, {
     name: "alone",
     start: single,
     workload: calls("set", 128),
   }),
-  compare("get-1", inRounds(calls("get", 1), 10_000), single, withRedis),
+  compare("get-1", oneAtATime(calls("get", 1)), single, withRedis, withTlsRedis, withFloor),
   compare("get-16", inRounds(calls("get", 16), 100_000), single, withRedis),
   compare(
     "get-1-replicated",
-    inRounds(calls("get", 1, 1_000), 10_000),
+    oneAtATime(calls("get", 1, 1_000)),
     replicated,
     withEtcd,
     withThreeRedis,
+    withThreeTlsRedis,
+    withReplicatedFloor,
   ),
   compare("get-1-embedded", inRounds(calls("get", 1), 50_000), embedded, withRedis),
-  compare("counter", inRounds(counter("increment", 16, 1), 30_000), single, withRedis),
+  compare(
+    "counter",
+    inRounds(counter("increment", 16, 1), 30_000),
+    single,
+    withRedis,
+    withTlsRedis,
+  ),
   compare(
     "update-burst",
     inRounds(counter("update", 1, 2_000, { countMax: 2_000 }), 50_000),
     single,
   ),
-  compare("job-add-1", inRounds(calls("add", 1, 0), 5_000), single, withBullmq),
-  compare("jobs-64", inRounds(jobs(64), 20_000), single, withBullmq),
-  compare("jobs-64-ids", inRounds(jobs(64, { feature: "ids" }), 20_000), single, withBullmq),
   compare(
-    "jobs-64-replicated",
-    inRounds(jobs(64), 20_000),
+    "job-add-1",
+    oneAtATime(calls("add", 1, 0)),
+    single,
+    withBullmq,
+    withTlsBullmq,
+    withFloor,
+  ),
+  compare("jobs-64", inRounds(jobs(64)), single, withBullmq),
+  compare("jobs-64-ids", inRounds(jobs(64, { feature: "ids" })), single, withBullmq),
+  compare("jobs-64-replicated", inRounds(jobs(64)), replicated, withThreeBullmq, withEverysec),
+  compare(
+    "jobs-1-replicated",
+    oneAtATime(jobs(1)),
     replicated,
     withThreeBullmq,
-    withEverysec,
+    withThreeTlsBullmq,
   ),
-  compare("jobs-1-replicated", inRounds(jobs(1), 2_000), replicated, withThreeBullmq),
-  compare("jobs-large", inRounds(jobs(4, large), 1_000), single, withBullmq),
+  compare("jobs-large", inRounds(jobs(4, large), largeWarmUpCount), single, withBullmq),
   compare("job-drain", inRounds(drain(100_000), 30_000), single, withBullmq),
-  compare("job-latency", inRounds(moderateLoad, 5_000), single, withBullmq),
-  compare("job-latency-replicated", inRounds(moderateLoad, 2_000), replicated, withThreeBullmq),
-  compare(
-    "equal-load",
-    inRounds(jobs(64, { perSecond: 2_000, isAlwaysPaced: true }), 20_000),
-    single,
-  ),
-  compare("with-keys", inRounds(jobs(64, { feature: "keys" }), 20_000), single),
-  compare("with-priorities", inRounds(jobs(64, { feature: "priorities" }), 20_000), single),
-  compare("with-delays", inRounds(jobs(64, { feature: "delays" }), 20_000), single),
-  compare("with-steps", inRounds(jobs(64, { feature: "steps" }), 10_000), single),
+  compare("job-latency", inRounds(moderateLoad), single, withBullmq),
+  compare("job-latency-replicated", inRounds(moderateLoad), replicated, withThreeBullmq),
+  compare("equal-load", inRounds(jobs(64, { perSecond: 2_000, isAlwaysPaced: true })), single),
+  compare("with-keys", inRounds(jobs(64, { feature: "keys" })), single),
+  compare("with-priorities", inRounds(jobs(64, { feature: "priorities" })), single),
+  compare("with-delays", inRounds(jobs(64, { feature: "delays" })), single),
+  compare("with-steps", inRounds(jobs(64, { feature: "steps" })), single),
   compare("with-tickets", inRounds(calls("set", 128), 100_000), mosaik(1, { hasTickets: true })),
-  compare("transactions", inRounds(calls("swap", 16), 10_000), single),
-  compare(
-    "busy-transactions",
-    inRounds(counter("invoice", 1, 32), 5_000),
-    replicated,
-    withPostgres,
-  ),
+  compare("transactions", inRounds(calls("swap", 16)), single),
+  compare("busy-transactions", inRounds(counter("invoice", 1, 32)), replicated, withPostgres),
   // Fifty processes would take 5 GB for each side, and measure mostly how they share the processors.
-  compare("counted-orders", inRounds(counter("order", 5, 10), 10_000), single),
+  compare("counted-orders", inRounds(counter("order", 5, 10)), single),
   compare("idle", idle, replicated, withEtcd),
   // Each of twenty workers sees a twentieth of the jobs, so V8 needs far longer to optimise them all.
   compare("workers-20", inRounds(jobs(64, { workers: 20 }), 200_000), single, {
@@ -149,7 +179,10 @@ export const benchCases: readonly BenchCase[] = [
 
 /** The cases of event logs, which have a report of their own. */
 export const logCases: readonly BenchCase[] = [
-  compare("append-1", inRounds(calls("add", 1, 0), 5_000), log, ...withJetStream),
+  compare("append-1", oneAtATime(calls("add", 1, 0)), log, ...withJetStream, {
+    name: "floor",
+    start: floor(3, { isLog: true }),
+  }),
   compare("append-256", inRounds(calls("add", 256, 0), 100_000), log, ...withJetStream),
   compare("events-256", inRounds(jobs(256), 30_000), log, ...withJetStream),
   compare(
@@ -161,12 +194,17 @@ export const logCases: readonly BenchCase[] = [
   // A round has a fixed size, because appending can be many times as fast as handling.
   compare(
     "events-one-key",
-    inRounds(jobs(64, { feature: "oneKey", countMax: 1_000 }), 20_000),
+    inRounds(jobs(64, { feature: "oneKey", countMax: 1_000 })),
     log,
     withSyncedJetStream,
   ),
   compare("growth-log", largeLog, mosaik(1, { isLog: true })),
 ];
+
+/** Measures single operations, which V8 takes longest to optimise, both cold and warm. */
+function oneAtATime(workload: Workload): Measure {
+  return inRounds(workload, usualWarmUpCount, { hasColdRate: true });
+}
 
 /** A case in which our build runs beside other sides, and beside the baseline if there is one. */
 function compare(
@@ -183,7 +221,9 @@ function compare(
     const add = (side: NamedSide, checkout: string): void => {
       if (!wanted.includes(side.name)) return;
       if (side.isInstalled?.(met) === false)
-        console.error(`${name}: ${side.name} is left out, because its server is not on the PATH`);
+        console.error(
+          `${name}: ${side.name} is left out, because no fitting server is on the PATH`,
+        );
       else sides.push({ ...side, createSite: () => Site.create(side.name, checkout, seats) });
     };
     add({ name: "ours", start }, root);

@@ -1,3 +1,5 @@
+import type { FloorAddress, FloorPlace } from "../floor.ts";
+
 /** The value of every key and job, which takes about 100 bytes. As an event, it takes 1 kB. */
 export interface Mail {
   readonly to: string;
@@ -109,7 +111,18 @@ export interface Calls {
   readonly passEvents: Call<{ readonly events: number }>;
   /** Reads the whole log, and returns the number of its events. */
   readonly replayLog: Call<null, number>;
-  readonly openRedis: Call<{ readonly port: number; readonly hasReplicas: boolean }>;
+  /** With a certificate, it connects with TLS. */
+  readonly openRedis: Call<{
+    readonly port: number;
+    readonly hasReplicas: boolean;
+    readonly cert: string | undefined;
+  }>;
+  readonly serveFloor: Call<FloorPlace, FloorAddress>;
+  readonly openFloor: Call<{
+    readonly leader: FloorAddress;
+    readonly follower: FloorAddress | undefined;
+    readonly isLog: boolean;
+  }>;
   readonly openEtcd: Call<{ readonly url: string }>;
   readonly openPostgres: Call<{ readonly url: string }>;
   readonly fillKeys: Call<{ readonly keys: number }>;

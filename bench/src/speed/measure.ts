@@ -1,7 +1,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import { callTimeoutMs } from "../processes/calls.ts";
 import { processCpuMs, residentMegabytes, threadsCpuMs } from "../size/measure.ts";
 import { quantile, sum } from "../statistics.ts";
 import { inTurns } from "../turns.ts";
+import { usualWarmUpCount } from "../warm-up.ts";
 import { connectMany, type Site, type StartSystem } from "./systems.ts";
 import { type Samples, unlimited, type Workload } from "./workloads.ts";
 
@@ -20,14 +22,18 @@ export type Measure = (
   rounds?: number,
 ) => Promise<Samples[]>;
 
+/** The cold rate is that of this many operations, with which the warm-up begins. */
+const coldCount = 2_000;
+
 /** V8 would take a process that waits for its turn for an idle one, and give up speed to save memory. */
 export const turnFlags: readonly string[] = ["--no-memory-reducer"];
 
-/**
- * Warms each side up with `warmUpCount` operations, and then lets the sides take turns. V8 optimises a function after a
- * number of calls, so a warm-up by time would leave the slower side colder.
- */
-export function inRounds(workload: Workload, warmUpCount: number): Measure {
+/** Warms each side up with `warmUpCount` operations, and then lets the sides take turns. */
+export function inRounds(
+  workload: Workload,
+  warmUpCount: number = usualWarmUpCount,
+  { hasColdRate = false } = {},
+): Measure {
   return async (sides, quick, rounds = quick ? 3 : 5) => {
     const [ms, scale] = quick ? [300, 0.1] : [1_000, 1];
     await using sites = new AsyncDisposableStack();
@@ -39,9 +45,15 @@ export function inRounds(workload: Workload, warmUpCount: number): Measure {
       })),
     );
 
+    const firstCount = hasColdRate ? coldCount * scale : 0;
+    const coldRates = await inTurns(ready, hasColdRate ? 1 : 0, async ({ round }) => {
+      const beganMs = performance.now();
+      const { count } = await round({ ms: callTimeoutMs, countMax: firstCount }, true);
+      return (count * 1e3) / (performance.now() - beganMs);
+    });
     await Promise.all(
       ready.map(async ({ refill, round }) => {
-        for (let left = warmUpCount * scale; left > 0; ) {
+        for (let left = warmUpCount * scale - firstCount; left > 0; ) {
           await refill?.();
           left -= (await round({ ms, countMax: left }, true)).count;
         }
@@ -74,6 +86,8 @@ export function inRounds(workload: Workload, warmUpCount: number): Measure {
           serverMegabytes: [Math.max(...runs.map(({ megabytes }) => megabytes))],
         }),
         ...(await ready[index]?.finish?.()),
+        coldPerSecond: coldRates[index] ?? [],
+        ...(index === 0 && { warmUpCount: [warmUpCount * scale] }),
       });
     }
     return samples;

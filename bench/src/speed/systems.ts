@@ -1,14 +1,20 @@
 import { randomBytes, randomUUID } from "node:crypto";
-import { mkdir, mkdtemp } from "node:fs/promises";
+import { mkdir, mkdtemp, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { createProcessReaper, type ProcessReaper } from "@mosaik/testing/internal/processes";
+import {
+  createProcessReaper,
+  freePort,
+  type ProcessReaper,
+} from "@mosaik/testing/internal/processes";
 import { compileProgram, root } from "../build.ts";
 import { startEtcd } from "../etcd/members.ts";
+import type { FloorAddress } from "../floor.ts";
 import { startPostgres } from "../postgres.ts";
 import type { CallTable } from "../processes/calls.ts";
 import type { Child } from "../processes/child.ts";
 import type { Seats } from "../run-cases.ts";
 import { startRedisReplica, startRedisServer } from "../size/redis.ts";
+import type { Certificate } from "../streams/certificate.ts";
 import type { Calls } from "./calls.ts";
 
 /** All systems keep their data on the disk that this repository is on. */
@@ -123,20 +129,66 @@ export function mosaik(
 }
 
 /** A primary and its replicas, which all sync their logs after each write or once a second. */
-export function redis(servers: number, sync: "always" | "everysec" = "always"): StartSystem {
+export function redis(
+  servers: number,
+  { sync = "always", hasTls = false }: { sync?: "always" | "everysec"; hasTls?: boolean } = {},
+): StartSystem {
   return async (site) => {
-    const flags = ["--appendfsync", sync];
+    const tls = hasTls ? await prepareRedisTls(site.folder) : undefined;
+    const flags = ["--appendfsync", sync, ...(tls?.flags ?? [])];
     const folderOf = (number: number) => join(site.folder, String(number));
-    const primary = await startRedisServer(folderOf(0), site.reaper, flags);
+    const listening = tls ? ["--tls-port", String(tls.port)] : [];
+    const primary = await startRedisServer(folderOf(0), site.reaper, [...flags, ...listening]);
+    // With TLS, the plain port serves only to see that the server is ready.
+    const port = tls?.port ?? primary.port;
     const all = [primary];
     while (all.length < servers)
-      all.push(await startRedisReplica(primary, folderOf(all.length), site.reaper, flags));
+      all.push(
+        await startRedisReplica({ ...primary, port }, folderOf(all.length), site.reaper, flags),
+      );
     for (const { client } of all) client.disconnect();
     return {
       serverPids: all.map(({ process }) => process.pid ?? 0),
       async connect() {
         const client = site.start("client");
-        await client.call("openRedis", { port: primary.port, hasReplicas: servers > 1 });
+        await client.call("openRedis", { port, hasReplicas: servers > 1, cert: tls?.cert });
+        return client;
+      },
+    };
+  };
+}
+
+async function prepareRedisTls(folder: string) {
+  const { key, cert } = await makeCertificate();
+  const file = join(folder, "tls.pem");
+  await writeFile(file, key + cert);
+  const files = ["key", "cert", "ca-cert"].flatMap((name) => [`--tls-${name}-file`, file]);
+  const flags = [...files, "--tls-auth-clients", "no", "--tls-replication", "yes"];
+  return { cert, flags, port: await freePort() };
+}
+
+async function makeCertificate(): Promise<Certificate> {
+  return (await import("../streams/certificate.ts")).makeCertificate(); // It is slow to load.
+}
+
+/** The floor of one server, or of three, of which it runs only the two that are a majority. */
+export function floor(servers: 1 | 3, { isLog = false } = {}): StartSystem {
+  return async (site) => {
+    const certificate = await makeCertificate();
+    const serverPids: number[] = [];
+    const serve = (follower?: FloorAddress): Promise<FloorAddress> => {
+      const server = site.start("member");
+      serverPids.push(server.pid);
+      const file = join(site.folder, `${server.pid}.log`);
+      return server.call("serveFloor", { certificate, file, follower });
+    };
+    const follower = servers === 3 ? await serve() : undefined;
+    const leader = await serve(follower);
+    return {
+      serverPids,
+      async connect() {
+        const client = site.start("client");
+        await client.call("openFloor", { leader, follower, isLog });
         return client;
       },
     };

@@ -81,8 +81,13 @@ const answers: Answers<Calls> = {
     await inParts(events, (part) => log.appendMany(part.map(() => ({ value: newMail() }))));
   },
   replayLog: async () => (await import("./sides/our-log.ts")).replayLog(node),
-  async openRedis({ port, hasReplicas }) {
-    store = await (await import("./sides/redis.ts")).openRedis(port, hasReplicas);
+  async openRedis({ port, hasReplicas, cert }) {
+    store = await (await import("./sides/redis.ts")).openRedis(port, hasReplicas, cert);
+  },
+  serveFloor: async (place) => (await import("../floor.ts")).serveFloor(place),
+  async openFloor({ leader, follower, isLog }) {
+    if (isLog) note = eventNote;
+    store = await (await import("./sides/floor.ts")).openFloor(leader, follower);
   },
   async openEtcd({ url }) {
     store = await (await import("./sides/etcd.ts")).openEtcd(url);

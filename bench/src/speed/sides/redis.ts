@@ -4,8 +4,11 @@ import { Redis } from "ioredis";
 import { concurrency, type Mail, notCompared, type Store } from "../calls.ts";
 
 /** Redis through `ioredis` with values as JSON, and BullMQ for the jobs. */
-export async function openRedis(port: number, hasReplicas: boolean): Promise<Store> {
-  const connection = new Redis(port, "127.0.0.1", { maxRetriesPerRequest: null });
+export async function openRedis(port: number, hasReplicas: boolean, cert?: string): Promise<Store> {
+  const connection = new Redis(port, "127.0.0.1", {
+    maxRetriesPerRequest: null,
+    ...(cert !== undefined && { tls: { ca: cert, servername: "localhost" } }),
+  });
   // mosaik keeps the last 1,000 completed jobs, so BullMQ does too.
   const defaultJobOptions = { removeOnComplete: 1_000 };
   const queue = new Queue<Mail>("mails", { connection, defaultJobOptions });
