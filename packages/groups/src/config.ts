@@ -209,10 +209,15 @@ export const resultsWriteMs = 500;
 export const stateHashesMax = 128;
 
 /**
- * The longest time that a leader holds back an append that nobody is waiting for, in milliseconds. A write takes this
- * much longer if the fastest follower stalls. Smaller: the other followers wake up and sync more often.
+ * The longest time that a leader holds back an entry that is not committed, in milliseconds. A write takes this much
+ * longer if the fastest follower stalls. Smaller: the other followers wake up and sync more often.
  */
 export const appendHoldMs = 4;
+/**
+ * The longest time that a leader holds back committed entries or the commit index, in milliseconds. The state of a
+ * follower lags by at most this and {@link appendHoldMs} together. Smaller: followers sync and apply smaller batches.
+ */
+export const batchHoldMs = 16;
 /** The entries and bytes at which an append is worth a message and a sync of its own, and is not held back. */
 export const heldEntriesMax = 16;
 export const heldAppendBytesMax: number = 32 * 1_024;

@@ -1,6 +1,12 @@
 import type { Clock } from "@mosaik/primitives";
 import { expect, it } from "vitest";
-import { appendHoldMs, followerRaceMs, heldAppendBytesMax, heldEntriesMax } from "../config.ts";
+import {
+  appendHoldMs,
+  batchHoldMs,
+  followerRaceMs,
+  heldAppendBytesMax,
+  heldEntriesMax,
+} from "../config.ts";
 import { raftLimits } from "../raft/limits.ts";
 import { configuration, type InstanceId, memberId } from "../raft/membership.ts";
 import { AppendPacer } from "./append-pacer.ts";
@@ -10,32 +16,58 @@ const envelope = { kind: "append", instance: "one" as InstanceId, term: 1, prevT
 
 /** A pacer whose followers have both confirmed entry 1. `sent` has the positions of each later append. */
 function createPacer() {
-  const timer = { nowMs: 0, fire: () => {} };
+  const timers = new Set<{ atMs: number; run: () => void }>();
+  const timer = {
+    nowMs: 0,
+    pass: (ms: number): void => {
+      timer.nowMs += ms;
+      for (const one of timers) if (one.atMs <= timer.nowMs && timers.delete(one)) one.run();
+    },
+  };
   const clock: Clock = {
     now: () => timer.nowMs,
     monotonic: () => timer.nowMs,
     soon: (run) => run(),
     load: (importing) => importing,
-    after: (_, run) => {
-      timer.fire = run;
-      return { cancel: () => {} };
+    after: (ms, run) => {
+      const one = { atMs: timer.nowMs + ms, run };
+      timers.add(one);
+      return { cancel: () => void timers.delete(one) };
     },
   };
   const members = [leader, slow, fast].map((id) => ({ id, kind: "data" as const, voting: true }));
   const status = { leader, limits: raftLimits, configuration: configuration(members) };
+  const log = { commit: 0, lastIndex: 0 };
   const sent = { slow: [] as number[][], fast: [] as number[][] };
-  const pacer = new AppendPacer(clock, status, (to, { prevIndex, entries }) => {
-    if (prevIndex > 0) sent[to === slow ? "slow" : "fast"].push(entries.map(({ index }) => index));
+  const pacer = new AppendPacer(clock, { ...status, ...log }, (to, { prevIndex, entries }) => {
+    if (prevIndex + entries.length > 1)
+      sent[to === slow ? "slow" : "fast"].push(entries.map(({ index }) => index));
   });
   const append = (index: number, bytes = 1): void => {
     const data = new Uint8Array(bytes);
     const entries = [{ index, term: 1, kind: "command" as const, data, configuration: undefined }];
+    log.lastIndex = index;
+    pacer.advanced(log);
+    const { commit } = log;
     for (const to of [slow, fast])
-      pacer.send(to, { ...envelope, prevIndex: index - 1, commit: 0, answered: true, entries });
+      pacer.send(to, { ...envelope, prevIndex: index - 1, commit, answered: true, entries });
+  };
+  const commit = (index: number, members = [fast]): void => {
+    log.commit = index;
+    pacer.advanced(log);
+    for (const to of members)
+      pacer.send(to, {
+        ...envelope,
+        prevIndex: index,
+        commit: index,
+        answered: false,
+        entries: [],
+      });
   };
   append(1);
+  commit(1, [slow, fast]);
   for (const member of [fast, slow]) pacer.confirmed(member, 1);
-  return { pacer, timer, sent, append };
+  return { pacer, timer, sent, append, commit };
 }
 
 it("the faster follower gets each entry at once, and the other gets them together", () => {
@@ -43,17 +75,18 @@ it("the faster follower gets each entry at once, and the other gets them togethe
   append(2);
   append(3);
   expect(sent).toEqual({ fast: [[2], [3]], slow: [] });
-  timer.fire();
+  timer.pass(appendHoldMs);
   expect(sent.slow).toEqual([[2, 3]]);
 });
 
 it("a follower takes the place of a faster one that has stalled", () => {
   const { pacer, timer, sent, append } = createPacer();
   append(2);
-  timer.fire();
+  timer.pass(appendHoldMs);
   pacer.confirmed(slow, 2);
   append(3);
-  expect(sent).toEqual({ fast: [[2]], slow: [[2], [3]] });
+  append(4);
+  expect(sent).toEqual({ fast: [[2], [3]], slow: [[2], [3], [4]] });
 });
 
 it("all followers get an entry at once from time to time", () => {
@@ -62,11 +95,23 @@ it("all followers get an entry at once from time to time", () => {
   expect(sent.slow.flat()).toEqual(sent.fast.flat());
 });
 
-it("nothing is held back while entries come slowly", () => {
-  const { timer, sent, append } = createPacer();
-  timer.nowMs += appendHoldMs;
+it("a committed entry is held for longer than one that is not", () => {
+  const { timer, sent, append, commit } = createPacer();
   append(2);
+  commit(2);
+  timer.pass(batchHoldMs - 1);
+  expect(sent.slow).toEqual([]);
+  timer.pass(1);
   expect(sent.slow).toEqual([[2]]);
+});
+
+it("no entry is held back while both commits and entries come slowly", () => {
+  const { timer, sent, append, commit } = createPacer();
+  append(2);
+  timer.pass(appendHoldMs);
+  commit(2);
+  append(3);
+  expect(sent.slow).toEqual([[2], [3]]);
 });
 
 it("nothing is held back from a follower whose callers wait", () => {
@@ -88,20 +133,12 @@ it("only a few small and consecutive entries are merged", () => {
 });
 
 it("a commit index waits for entries, and goes alone if none follow", () => {
-  const { pacer, timer, sent, append } = createPacer();
-  const commit = (index: number): void =>
-    pacer.send(fast, {
-      ...envelope,
-      prevIndex: index,
-      commit: index,
-      answered: false,
-      entries: [],
-    });
+  const { timer, sent, append, commit } = createPacer();
   append(2);
   commit(2);
   append(3);
   commit(3);
   expect(sent.fast).toEqual([[2], [3]]);
-  timer.fire();
+  timer.pass(batchHoldMs);
   expect(sent.fast).toEqual([[2], [3], []]);
 });

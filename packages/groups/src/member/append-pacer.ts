@@ -1,6 +1,7 @@
 import type { Clock, Timer } from "@mosaik/primitives";
 import {
   appendHoldMs,
+  batchHoldMs,
   expediteMs,
   followerRaceMs,
   heldAppendBytesMax,
@@ -15,20 +16,31 @@ interface PacedFollower {
   readonly id: MemberId;
   /** The last position that it has confirmed. */
   confirmed: number;
+  /** The position up to which the appends that have left let it apply the log, and when that last rose. */
+  told: number;
+  toldMs: number;
   /** From this time on, its next entries are sent at once, so that it can prove to be faster than the others. */
   raceAtMs: number;
-  /** When there were last new entries for it, and how long after the entries before them. */
-  lastEntriesMs: number;
-  gapMs: number;
   expeditedUntilMs: number;
   held: Append | undefined;
+  /** Set from the start of a hold until its end. */
+  timer: Timer | undefined;
 }
 
+interface LogEnd {
+  readonly index: number;
+  readonly atMs: number;
+}
+
+type PacerStatus = Pick<RaftStatus, "configuration" | "leader" | "limits" | "commit" | "lastIndex">;
+
 /**
- * Decides when a leader's appends leave, for one term and configuration. While writes follow each other quickly, two
- * kinds of append are held back for a moment and merged with the next: a commit index without entries, and entries for
- * a voter that the majority does not need, because others answer faster. To Raft this is a slow network, so safety does
- * not depend on it.
+ * Decides when a leader's appends leave, for one term and configuration. Two things wait for up to {@link batchHoldMs}:
+ * entries for a voter that the majority does not need, so that it syncs them together, and the commit index, so that
+ * followers apply entries together. An entry that is not committed after {@link appendHoldMs} goes to everybody.
+ *
+ * An append may leave with an earlier or later commit index than Raft gave it, but always with one that the leader has
+ * had in this term. Otherwise this is a slow network to Raft, so safety does not depend on it.
  */
 export class AppendPacer {
   readonly #clock: Clock;
@@ -39,11 +51,23 @@ export class AppendPacer {
   /** How many followers make a majority with the leader. */
   readonly needed: number;
   readonly #entriesMax: number;
-  #timer: Timer | undefined;
+  #commit: number;
+  /** The end of the log and the time at which it got there, and the same for each earlier end that is not committed. */
+  #newest: LogEnd;
+  readonly #uncommitted: LogEnd[] = [];
+  /** The time between the last two ends of the log, and the time that the last commit took. */
+  #gapMs = Number.POSITIVE_INFINITY;
+  #commitMs = 0;
+  /** When a held entry last had to be sent because it was not committed. */
+  #stalledMs = Number.NEGATIVE_INFINITY;
+  /** Nothing is held back from a follower until it may apply the log up to this position. */
+  #urgentIndex: number;
+  /** Runs while an entry is held that is not committed. */
+  #stall: { readonly index: number; readonly timer: Timer } | undefined;
 
   constructor(
     clock: Clock,
-    { configuration, leader, limits }: Pick<RaftStatus, "configuration" | "leader" | "limits">,
+    { configuration, leader, limits, commit, lastIndex }: PacerStatus,
     send: (to: MemberId, append: Append) => void,
   ) {
     this.#clock = clock;
@@ -56,43 +80,74 @@ export class AppendPacer {
       limits.inflightMessagesMax / 2,
     );
     const never = Number.NEGATIVE_INFINITY;
+    this.#commit = commit;
+    this.#newest = { index: lastIndex, atMs: never };
+    // The log ends with the entry that has begun this term or configuration, and members wait for that.
+    this.#urgentIndex = lastIndex;
     for (const { id, voting } of configuration.members) {
       if (id === leader) continue;
       const follower = {
         id,
         confirmed: 0,
+        told: 0,
+        toldMs: never,
         raceAtMs: never,
-        lastEntriesMs: never,
-        gapMs: Number.POSITIVE_INFINITY,
         expeditedUntilMs: never,
         held: undefined,
+        timer: undefined,
       };
       this.#followers.set(id, follower);
       if (voting) this.#ranking.push(follower);
     }
   }
 
-  /** Sends an append now or within {@link appendHoldMs}. The appends for one member keep their order. */
+  /** Records the leader's positions after a step, before the appends of that step are sent. */
+  advanced({ commit, lastIndex }: Pick<RaftStatus, "commit" | "lastIndex">): void {
+    if (commit === this.#commit && lastIndex === this.#newest.index) return;
+    const nowMs = this.#clock.monotonic();
+    if (lastIndex > this.#newest.index) {
+      this.#gapMs = nowMs - this.#newest.atMs;
+      this.#newest = { index: lastIndex, atMs: nowMs };
+      this.#uncommitted.push(this.#newest);
+      // After a pause, nobody knows who is fastest, and the write is likely to remain alone.
+      if (this.#gapMs >= followerRaceMs) this.#urgentIndex = lastIndex;
+    }
+    this.#commit = commit;
+    for (let end = this.#uncommitted[0]; end && end.index <= commit; end = this.#uncommitted[0]) {
+      this.#commitMs = nowMs - end.atMs;
+      this.#uncommitted.shift();
+    }
+    if (this.#stall === undefined || this.#stall.index > commit) return;
+    this.#stall.timer.cancel();
+    this.#stall = undefined;
+    for (const { held } of this.#ranking) if (held) this.#watchForStall(held, nowMs);
+  }
+
+  /** Sends an append now or within {@link batchHoldMs}. The appends for one member keep their order. */
   send(to: MemberId, next: Append): void {
     const follower = this.#followers.get(to);
     if (follower === undefined) return this.#send(to, next); // it is being removed
     if (follower.held && !this.#canMerge(follower.held, next)) this.#release(follower);
     const append = follower.held ? merge(follower.held, next) : next;
-    follower.held = append;
+    const isNotice = append.entries.length === 0 && !append.answered;
     const nowMs = this.#clock.monotonic();
-    if (next.entries.length > 0) {
-      follower.gapMs = nowMs - follower.lastEntriesMs;
-      follower.lastEntriesMs = nowMs;
-    }
-    // If entries come slowly, there would be nothing to merge, and holding back would only add latency.
-    const isPrompt = follower.gapMs > appendHoldMs / 2 || nowMs < follower.expeditedUntilMs;
+    // Raft does not know that an append which was held has just taken a later commit index along.
+    const isKnown = applicable(append) <= follower.told && nowMs - follower.toldMs < batchHoldMs;
+    if (isNotice && isKnown && !follower.held) return;
+    follower.held = append;
+    const isPrompt = follower.told < this.#urgentIndex || nowMs < follower.expeditedUntilMs;
     if (append.entries.length === 0) {
       if (isPrompt || append.answered) return this.#releaseAfterTurn(follower);
     } else if (nowMs >= follower.raceAtMs) {
       follower.raceAtMs = nowMs + followerRaceMs;
       return this.#release(follower);
-    } else if (isPrompt || !this.#mayWait(follower, append)) return this.#release(follower);
-    this.#timer ??= this.#clock.after(appendHoldMs, () => this.flush());
+    } else if (isPrompt || !this.#isSmall(append)) return this.#release(follower);
+    else if (this.#mayWait(follower, nowMs)) this.#watchForStall(append, nowMs);
+    else if (this.#mayApplyLater(follower, append, nowMs)) {
+      follower.held = noticeAfter(append);
+      this.#send(to, { ...append, commit: follower.told });
+    } else return this.#release(follower);
+    follower.timer ??= this.#clock.after(batchHoldMs, () => this.#release(follower));
   }
 
   /** Records that a member has confirmed the log up to a position. */
@@ -102,6 +157,14 @@ export class AppendPacer {
     follower.confirmed = index;
     // The sort is stable, so of two followers at the same position, the first to get there stays ahead.
     if (follower !== this.#ranking[0]) this.#ranking.sort((a, b) => b.confirmed - a.confirmed);
+  }
+
+  /** Records that a member may not know the commit index that it was sent, as after a refusal, a snapshot or a restart. */
+  missed(member: MemberId): void {
+    const follower = this.#followers.get(member);
+    if (follower === undefined) return;
+    this.#release(follower);
+    follower.told = 0;
   }
 
   /** Holds nothing back from a member for a while, because its callers wait for it to apply entries. */
@@ -120,15 +183,40 @@ export class AppendPacer {
     return false;
   }
 
-  /** Sends everything that is held. */
+  /** Sends everything that is held, and holds nothing more until the followers may apply the present log. */
   flush(): void {
-    this.#timer?.cancel();
-    this.#timer = undefined;
+    this.#stall?.timer.cancel();
+    this.#stall = undefined;
+    this.#urgentIndex = this.#newest.index;
     for (const follower of this.#followers.values()) this.#release(follower);
   }
 
-  #mayWait(follower: PacedFollower, append: Append): boolean {
-    return this.#ranking.indexOf(follower) >= this.needed && this.#isSmall(append);
+  /** If neither the commit nor another entry comes before the hold would count as a stall, it only adds latency. */
+  #mayWait(follower: PacedFollower, nowMs: number): boolean {
+    // After a stall, commits may be quick only because all followers get the entries, as when our own disk is slow.
+    const isCommitQuick =
+      this.#commitMs < appendHoldMs && nowMs - this.#stalledMs >= followerRaceMs;
+    const isUseful = isCommitQuick || this.#gapMs < appendHoldMs;
+    return isUseful && this.#ranking.indexOf(follower) >= this.needed;
+  }
+
+  /** In the second half of a hold, entries take the commit index along, which saves it a message of its own. */
+  #mayApplyLater({ told, toldMs }: PacedFollower, { commit }: Append, nowMs: number): boolean {
+    return commit > told && commit - told < this.#entriesMax && nowMs - toldMs < batchHoldMs / 2;
+  }
+
+  /** Sends all held entries if the first that is not committed stays so, as when a follower or our own disk stalls. */
+  #watchForStall({ prevIndex, entries }: Append, nowMs: number): void {
+    if (this.#stall !== undefined || entries.length === 0) return;
+    const end = this.#uncommitted.find(({ index }) => index > prevIndex);
+    if (end === undefined) return;
+    const timer = this.#clock.after(Math.max(0, end.atMs + appendHoldMs - nowMs), () => {
+      this.#stall = undefined;
+      this.#stalledMs = this.#clock.monotonic();
+      for (const follower of this.#ranking)
+        if (follower.held?.entries.length) this.#release(follower);
+    });
+    this.#stall = { index: end.index, timer };
   }
 
   #isSmall({ entries }: Append): boolean {
@@ -153,8 +241,26 @@ export class AppendPacer {
   #release(follower: PacedFollower): void {
     const { id, held } = follower;
     follower.held = undefined;
-    if (held) this.#send(id, held);
+    follower.timer?.cancel();
+    follower.timer = undefined;
+    if (held === undefined) return;
+    const append = held.commit < this.#commit ? { ...held, commit: this.#commit } : held;
+    if (applicable(append) > follower.told) follower.toldMs = this.#clock.monotonic();
+    follower.told = applicable(append);
+    this.#send(id, append);
   }
+}
+
+/** The position up to which an append lets its receiver apply the log. */
+function applicable({ prevIndex, entries, commit }: Append): number {
+  return Math.min(commit, prevIndex + entries.length);
+}
+
+/** The append that follows another and has only its commit index. */
+function noticeAfter(append: Append): Append {
+  const prevIndex = append.prevIndex + append.entries.length;
+  const prevTerm = append.entries.at(-1)?.term ?? append.prevTerm;
+  return { ...append, prevIndex, prevTerm, entries: [], answered: false };
 }
 
 /** One append that says the same as two consecutive appends. */
