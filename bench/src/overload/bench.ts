@@ -10,18 +10,21 @@ import { selectNamed } from "../select.ts";
 import { sum } from "../statistics.ts";
 import { type Calls, capacity, type Phase, type Tally, targets } from "./calls.ts";
 
-/** One case for each target and number of calling nodes. */
-export const benchCases = targets.flatMap((target) =>
-  [1, 20].map((nodes) => ({ name: `${target}-${nodes}`, target, nodes })),
-);
+/** One case for each target and number of calling nodes, and a slight overload. `overload` is a multiple of the capacity. */
+export const benchCases = [
+  ...targets.flatMap((target) =>
+    [1, 20].map((nodes) => ({ name: `${target}-${nodes}`, target, nodes, overload: 3 })),
+  ),
+  { name: "awaiting-slight", target: "awaiting", nodes: 1, overload: 1.2 } as const,
+];
 
-const phases: readonly Phase[] = [
-  { load: 3, seconds: 15 },
+const phasesOf = (overload: number): readonly Phase[] => [
+  { load: overload, seconds: 15 },
   { load: 0.7, seconds: 30 },
   { load: 0.7, seconds: 10 },
   { load: 0.7, seconds: 32 }, // until the last tries of the phase before have ended
-  { load: 3, seconds: 60 },
-  { load: 3, seconds: 60 },
+  { load: overload, seconds: 60 },
+  { load: overload, seconds: 60 },
 ];
 const offerTimeoutMs = 300_000;
 
@@ -46,7 +49,7 @@ export async function benchOverload(options: BenchOptions, onOutcome: OnOutcome)
 }
 
 async function measure(
-  { name, target, nodes }: (typeof benchCases)[number],
+  { name, target, nodes, overload }: (typeof benchCases)[number],
   program: URL,
   seats: Seats,
 ): Promise<Figures> {
@@ -64,7 +67,10 @@ async function measure(
       callers.push(seats.start<Calls>(program, `${name}-callers-${added}`));
     await callers.at(-1)?.call("addCaller", { ...setup, seeds });
   }
-  const shares = phases.map(({ load, seconds }) => ({ load: load / callers.length, seconds }));
+  const shares = phasesOf(overload).map(({ load, seconds }) => ({
+    load: load / callers.length,
+    seconds,
+  }));
   const tallies = await Promise.all(
     callers.map((one) => one.call("offer", shares, offerTimeoutMs)),
   );

@@ -85,6 +85,33 @@ export const sheddingMs = 10_000;
  */
 export const busyTurnShare = 0.1;
 
+/** How a function limits the calls that it starts in a saturated process. */
+export const startLimit = {
+  /** Durations, as shares of the timeout that was missed. */
+  shares: {
+    /** The time between two probes of the event loop. */
+    probe: 1 / 50,
+    /** A probe that is this late has met a stall. It must be shorter than the stall that one burst causes. */
+    stall: 1 / 25,
+    /** Shorter stalls do not explain a missed deadline. The stalls of an overload grow beyond this. */
+    harmful: 1 / 3,
+    /** Stalls that are at most this far apart belong together. The gap leaves room for a query. */
+    gap: 1 / 10,
+    /** The time in which finished calls are counted for the pace. */
+    slice: 1 / 16,
+    /** After this time without a miss or a refusal, the function stops measuring. */
+    calm: 2,
+  },
+  /** The answer of a call that has used less of its timeout is taken to leave in time, which saves a check. */
+  promptShare: 1 / 4,
+  /** Shorter timeouts count as this many milliseconds, because timers are too coarse for their shares. */
+  timeoutMinMs: 100,
+  /** The work of this many slices may start at once, so that a call can wait for several such turns. */
+  burstSlices: 2,
+  /** Calls may start this much faster than they have finished. */
+  growth: 1.25,
+} as const;
+
 /** Default of `maxConcurrent`: more calls than a process handles well, few enough for its memory. */
 export const maxConcurrentDefault = 16_384;
 

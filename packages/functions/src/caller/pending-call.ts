@@ -664,10 +664,13 @@ export class PendingCall implements OutgoingCall {
     const within = isLate ? ` within ${timeoutMs} ms` : "";
     const { whyAlone } = this.#context.discovery;
     const alone = whyAlone === undefined ? "" : `. This node is alone, because ${whyAlone}`;
+    const remedy = [...refusals.values()].includes("no-capacity")
+      ? ". Retry later, add handlers, or set `maxConcurrent` of serve() to what a handler can take"
+      : "";
     const message =
       refusals.size === 0
         ? `no node serves "${definition.name}" version ${definition.version}; the call waited ${timeoutMs} ms and did not run${alone}`
-        : `no node took the call of "${definition.name}"${within} (${summary(refusals)}); it did not run`;
+        : `no node took the call of "${definition.name}"${within} (${summary(refusals)}); it did not run${remedy}`;
     return new MosaikError("UNAVAILABLE", message, {
       data: { refusals: Object.fromEntries(refusals) },
     });

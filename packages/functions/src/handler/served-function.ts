@@ -59,6 +59,7 @@ import { HandlerHealth } from "./handler-health.ts";
 import { LoadShedder } from "./load-shedder.ts";
 import { Occupancy } from "./occupancy.ts";
 import type { CallContext, CallOrigin, RunningCall } from "./running-call.ts";
+import { StartLimiter } from "./start-limiter.ts";
 
 /** Options of {@link Functions.serve}. */
 export interface ServeOptions {
@@ -71,7 +72,9 @@ export interface ServeOptions {
    * The maximum number of calls that run at the same time. Further calls are refused immediately
    * and go to another handler. Calls are also refused while the running calls have 256 MiB of
    * inputs. If the handler waits for a pool, such as that of a database, set this to the number of
-   * calls that the pool completes in about two seconds. Default: 16,384.
+   * calls that the pool completes in about two seconds. Default: 16,384, and a function whose
+   * calls miss their deadlines in a saturated process starts only as many as it can finish. Any
+   * value turns that off.
    */
   readonly maxConcurrent?: number;
   /**
@@ -144,6 +147,8 @@ export class FunctionServer implements ServedFunction {
   readonly #occupancy: Occupancy;
   readonly #health: HandlerHealth;
   readonly #shedder: LoadShedder;
+  /** A function has none if it streams or has its own `maxConcurrent`. */
+  readonly #limiter: StartLimiter | undefined;
   readonly #isStreaming: boolean;
   readonly #maxConcurrent: number;
   readonly #log: Logger;
@@ -190,6 +195,8 @@ export class FunctionServer implements ServedFunction {
     this.#shedder = new LoadShedder(environment.context.clock);
     this.#isStreaming =
       (itemSchemaOf(definition.input) ?? itemSchemaOf(definition.output)) !== undefined;
+    const isExempt = this.#isStreaming || options.maxConcurrent !== undefined;
+    this.#limiter = isExempt ? undefined : new StartLimiter(environment.context.clock);
     this.#maxConcurrent = maxConcurrent;
     this.#occupancy = new Occupancy(
       {
@@ -313,6 +320,7 @@ export class FunctionServer implements ServedFunction {
     const { timeoutMs, remainingMs } = call;
     if (remainingMs === 0) {
       this.#shedder.expire(timeoutMs);
+      this.#limiter?.miss(timeoutMs);
       return this.#refuse("expired");
     }
     // The reason is not "expired", after which a caller that has time left sends the call again.
@@ -320,9 +328,16 @@ export class FunctionServer implements ServedFunction {
       return this.#refuse("no-capacity");
     call.inputBytes = this.#windowBytes ?? call.inputBytes;
     if (!this.#hasRoom(call, "running")) return this.#refuse("no-capacity");
+    if (!this.#mayStart(call)) return this.#refuse("no-capacity");
     this.#shedder.start();
     // Calls of many requests arrive together, so each call gets its own empty context.
     return detached(() => this.#start(call, value, send));
+  }
+
+  #mayStart({ peer, timeoutMs }: RunningCall): boolean {
+    // Refusing a handler's call to its own node would waste the work of the outer call.
+    if (this.#limiter === undefined || peer === this.#environment.context.peer) return true;
+    return this.#limiter.admit(timeoutMs);
   }
 
   #start(call: RunningCall, value: Uint8Array, send: Send): CallRefusal | undefined {
@@ -403,6 +418,7 @@ export class FunctionServer implements ServedFunction {
     this.#owned?.closing();
     this.#offer[Symbol.dispose]();
     this.#health[Symbol.dispose]();
+    this.#limiter?.[Symbol.dispose]();
     if (this.definition.subscription) {
       for (const [call, send] of this.#running) this.#endSubscription(call, send, "closed");
     }
@@ -667,6 +683,7 @@ export class FunctionServer implements ServedFunction {
     this.#occupancy.release(call.peer, "running", call.inputBytes);
     const { health } = call; // a stream that has already counted as a success has none
     call.end();
+    this.#limiter?.end(call);
     if (call.span !== undefined) endServerSpan(call.span, last, call.failure);
     const ms = this.#environment.context.clock.monotonic() - call.startedAt;
     // Aborts and failures are judged where they happen. An answer after the deadline is a timeout to its caller.
