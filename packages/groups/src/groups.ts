@@ -18,6 +18,7 @@ import type {
 import type { GroupSettings } from "./raft/limits.ts";
 import type { MemberId, MemberKind } from "./raft/membership.ts";
 import type { Placement, RoleName } from "./raft/node.ts";
+import type { ReadWitnesses, Testimony } from "./raft/witness.ts";
 import type { LogStorage } from "./storage/port.ts";
 
 /** Joins groups, which replicate a state machine. Available as `node.groups`. */
@@ -642,6 +643,19 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
    * @internal
    */
   readBarrier(): Promise<void> | undefined;
+  /**
+   * True if a read needs no barrier, provided that its reader uses the result only after these witnesses have testified
+   * to the instance and the term. It must have asked them after the read began.
+   *
+   * @internal
+   */
+  mayReadWitnessed(witnesses: ReadWitnesses): boolean;
+  /**
+   * The instance and the term that this member is in, or `undefined` if it cannot be a witness of a read.
+   *
+   * @internal
+   */
+  testify(): Testimony | undefined;
   /**
    * Makes another voter the leader, and resolves when it leads. Commands wait meanwhile, usually for a few round trips,
    * and for about one election timeout if the voter does not take over.

@@ -27,6 +27,26 @@ export const gates: Gates = {
     protocol: "keyspace/space",
     version: 2,
   },
+  "layout store/engine/wire messageLayout > <which-witnesses>": {
+    protocol: "keyspace/space",
+    version: 2,
+  },
+  "layout store/engine/wire messageLayout > <witnesses>": {
+    protocol: "keyspace/space",
+    version: 2,
+  },
+  "layout store/engine/wire messageLayout > <read-witnessed>": {
+    protocol: "keyspace/space",
+    version: 2,
+  },
+  "layout store/engine/wire messageLayout > <witness>": {
+    protocol: "keyspace/space",
+    version: 2,
+  },
+  "layout store/engine/wire messageLayout > <witnessed>": {
+    protocol: "keyspace/space",
+    version: 2,
+  },
   "message mosaik/streams > <age>": {
     announcedBy: "message mosaik/streams > <subscribe> > readsAge",
   },

@@ -112,8 +112,8 @@ export const coreBugs = {
     bug: "takes any member's request for a read for the confirmation of a majority",
     patches: [
       {
-        from: "return hasMajority(core.voteQuorums, (id) => id === core.id || id === member);",
-        to: "return core.voteQuorums.length > 0 || member === core.id;",
+        from: "return hasMajority(core.voteQuorums, (id) => id === core.id || hasConfirmed(id));",
+        to: "return core.voteQuorums.length > 0 || hasConfirmed(core.id);",
       },
     ],
   },

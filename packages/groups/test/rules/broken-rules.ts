@@ -311,4 +311,5 @@ export const brokenRules: readonly BrokenRule[] = [
       "const [a, b] = [one, other];",
     ),
   },
+  { rule: "R27", test: "witness.test.ts", ...coreBugs["11e"] },
 ];

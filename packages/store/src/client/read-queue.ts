@@ -1,8 +1,9 @@
 import type { MosaikError, Timer } from "@mosaik/primitives";
 import { backoffMs, OncePerTurn } from "@mosaik/primitives/internal";
 import { readsInFlightMax, requestTimeoutMs, retryBackoff } from "../config.ts";
-import { inMessages, type Numbered } from "../engine/wire.ts";
+import { inMessages, type Numbered, type WitnessOffer } from "../engine/wire.ts";
 import { ByteBudget, type PendingRequest, type QueueHost, StallDetector } from "./requests.ts";
+import { type DataNodes, Witnesses } from "./witnesses.ts";
 
 /** A read. An early page is never sent again, because its request may rest on what one data node remembers. */
 interface PendingRead extends PendingRequest {
@@ -18,6 +19,7 @@ export class ReadQueue {
   readonly #budget = new ByteBudget();
   readonly #stall = new StallDetector();
   readonly #sending: OncePerTurn;
+  readonly #witnesses: Witnesses;
   #waiting: PendingRequest[] = [];
   /**
    * The reads that the data node has not answered. A read that has failed meanwhile still occupies
@@ -30,8 +32,15 @@ export class ReadQueue {
   #answeredAtMs = Number.NEGATIVE_INFINITY;
   #pause: Timer | undefined;
 
-  constructor(host: QueueHost) {
+  constructor(host: QueueHost, dataNodes: DataNodes) {
     this.#host = host;
+    this.#witnesses = new Witnesses(host.clock, dataNodes, {
+      confirmed: (answers) => this.answered(answers),
+      unconfirmed: (ids) => {
+        this.#takeBack(ids);
+        this.resume();
+      },
+    });
     this.#sending = new OncePerTurn(host.clock, () => this.#send());
   }
 
@@ -91,6 +100,13 @@ export class ReadQueue {
   /** The link has ended, so every read has to be sent again. */
   detached(): void {
     this.#takeBack([...this.#sent.keys()]);
+    this.#witnesses.close();
+  }
+
+  /** The leader has named the voters that can confirm its reads. */
+  offered(offer: WitnessOffer): void {
+    const link = this.#host.link();
+    if (link !== undefined) void this.#witnesses.choose(link, offer);
   }
 
   /** Ends the backoff, because earlier refusals say nothing about another data node or leader. */
@@ -104,7 +120,9 @@ export class ReadQueue {
     this.#failures = 0;
     this.#stall.answered();
     this.#answeredAtMs = this.#host.waitedMs();
-    for (const [id, outcome] of answers) {
+    for (const answer of answers) {
+      if (this.#witnesses.holds(answer)) continue;
+      const [id, outcome] = answer;
       const read = this.#sent.get(id);
       this.#sent.delete(id);
       if (read === undefined) continue;
@@ -189,7 +207,7 @@ export class ReadQueue {
       this.#sent.set(++this.#lastId, read);
       numbered.push([this.#lastId, read.bytes]);
     }
-    if (numbered.length === 0) return;
+    if (numbered.length === 0 || this.#witnesses.send(link, numbered, this.#lastId)) return;
     for (const reads of inMessages(numbered)) link.send({ kind: "read", reads });
   }
 }

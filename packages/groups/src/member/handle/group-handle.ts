@@ -40,6 +40,7 @@ import { commandFrameSize } from "../../peers/frames.ts";
 import type { GroupSettings } from "../../raft/limits.ts";
 import { type MemberId, peerOf } from "../../raft/membership.ts";
 import type { Placement } from "../../raft/node.ts";
+import type { ReadWitnesses, Testimony } from "../../raft/witness.ts";
 import type { Outcome } from "../../replica/replica.ts";
 import { MachineUpgrade } from "../applying/machine-upgrade.ts";
 import type { GroupNode } from "../group-node.ts";
@@ -198,6 +199,14 @@ export class GroupHandle implements UntypedGroup {
     } catch (error) {
       return Promise.reject(error);
     }
+  }
+
+  mayReadWitnessed(witnesses: ReadWitnesses): boolean {
+    return !this.#isClosed && this.#member.mayReadWitnessed(witnesses);
+  }
+
+  testify(): Testimony | undefined {
+    return this.#isClosed ? undefined : this.#member.testimony;
   }
 
   readBarrier(): Promise<void> | undefined {

@@ -1,0 +1,173 @@
+/** @module-tag slow */
+
+import type { PeerId } from "@mosaik/primitives";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { z } from "zod";
+import { DataNodeConnection } from "../../src/client/connection.ts";
+import { witnessPeriodMs, witnessSendsMin } from "../../src/config.ts";
+import type { KeyspaceLink } from "../../src/engine/wire.ts";
+import { defineMap } from "../../src/index.ts";
+import { type Cluster, inCluster, leaderOf, type Server } from "../cluster.ts";
+
+const Counts = defineMap("counts", { schema: z.number() });
+
+function inFiveMs(run: (cluster: Cluster) => Promise<void>): () => Promise<void> {
+  return () => inCluster(run, { latencyMs: [5, 5] });
+}
+
+/** Data nodes, and a client that has not read yet. `arrange` may change the network before that client dials. */
+async function start(
+  cluster: Cluster,
+  voters = 3,
+  arrange?: (client: PeerId, leader: PeerId, followers: PeerId[]) => void,
+) {
+  const opened = vi.spyOn(DataNodeConnection.prototype, "openLink");
+  onTestFinished(() => opened.mockRestore());
+  const servers: Server[] = [];
+  while (servers.length < voters)
+    servers.push(await cluster.dataNode({ founders: voters, replicas: voters }));
+  await cluster.sleep(20_000);
+  const leader = leaderOf(servers);
+  const followers = servers.filter((server) => server !== leader);
+  await (await leader.open(Counts)).set("a", 1);
+  await cluster.sleep(2_000);
+  opened.mockClear();
+  const client = await cluster.client();
+  arrange?.(
+    client.peer,
+    leader.peer,
+    followers.map(({ peer }) => peer),
+  );
+  await cluster.sleep(20_000);
+  const { members } = leader.dataNode.group.status.value;
+  expect(members.filter(({ voting }) => voting)).toHaveLength(voters);
+  const counts = await client.open(Counts);
+  const msOf = async (work: () => Promise<unknown> = () => counts.get("a")): Promise<number> => {
+    const startMs = cluster.world.elapsedMs;
+    await work();
+    return cluster.world.elapsedMs - startMs;
+  };
+  const readFor = async (ms: number): Promise<number[]> => {
+    const times: number[] = [];
+    for (const endMs = cluster.world.elapsedMs + ms; cluster.world.elapsedMs < endMs; )
+      times.push(await msOf());
+    return times;
+  };
+  /** The followers to which a client has an open link. */
+  const witnesses = (): PeerId[] =>
+    opened.mock.settledResults
+      .flatMap((result): KeyspaceLink[] => (result.type === "fulfilled" ? [result.value] : []))
+      .filter((link) => !link.closed && link.peer !== leader.peer)
+      .map(({ peer }) => peer);
+  return { leader, followers, client, counts, msOf, readFor, witnesses };
+}
+
+test.for([3, 5])(
+  "with %i voters, frequent reads take one round trip, and idle links close",
+  (voters) =>
+    inFiveMs(async (cluster) => {
+      const { client, counts, msOf, readFor, witnesses } = await start(cluster, voters);
+      await counts.get("a");
+      await cluster.sleep(witnessPeriodMs);
+      for (let reads = 1; reads < witnessSendsMin; reads++) expect(await msOf()).toBe(20);
+      expect(witnesses()).toEqual([]);
+      await readFor(500);
+      expect(await msOf()).toBe(10);
+      expect(
+        await msOf(() => Promise.all(Array.from({ length: 128 }, () => counts.get("a")))),
+      ).toBe(10);
+      await client.transaction(async (tx) => {
+        expect(await msOf(() => tx.open(Counts).get("a"))).toBe(10);
+      });
+      expect(witnesses()).toHaveLength((voters - 1) / 2);
+      await cluster.sleep(2 * witnessPeriodMs);
+      expect(witnesses()).toEqual([]);
+    })(),
+);
+
+test.for([
+  { toFollowersMs: [9, 7], readMs: 14 },
+  { toFollowersMs: [7, 9], readMs: 14 },
+  { toFollowersMs: [12, 30], readMs: 20 },
+])("followers at $toFollowersMs ms make a read take $readMs ms", ({ toFollowersMs, readMs }) =>
+  inFiveMs(async (cluster) => {
+    const { msOf, readFor } = await start(cluster, 3, (client, _, followers) =>
+      cluster.memory.change({
+        latencyMs: (from, to) =>
+          toFollowersMs.find((_, at) =>
+            [client, followers[at]].every((end) => end === from || end === to),
+          ) ?? 5,
+      }),
+    );
+    await readFor(1_000);
+    expect(await msOf()).toBe(readMs);
+  })(),
+);
+
+test(
+  "a client that reaches only the leader reads in two round trips",
+  inFiveMs(async (cluster) => {
+    const { counts, readFor } = await start(cluster, 3, (client, _, followers) => {
+      cluster.memory.partitionOneWay([client], followers);
+      cluster.memory.partitionOneWay(followers, [client]);
+    });
+    await counts.get("a");
+    expect(new Set(await readFor(6_000))).toEqual(new Set([20]));
+  }),
+);
+
+test(
+  "a silent witness delays one read, and the other voter takes its place",
+  inFiveMs(async (cluster) => {
+    const { client, msOf, readFor, witnesses } = await start(cluster);
+    await readFor(500);
+    const [silent] = witnesses();
+    if (silent === undefined) throw new Error("the client has no witness");
+    cluster.memory.stall(client.peer, silent);
+    const [first, ...later] = await readFor(witnessPeriodMs + 500);
+    expect(first).toBeGreaterThan(20);
+    expect(first).toBeLessThanOrEqual(110);
+    expect(Math.max(...later)).toBe(20);
+    expect(await msOf()).toBe(10);
+  }),
+);
+
+test(
+  "a witness that has lost the grant to keep data is not believed",
+  inFiveMs(async (cluster) => {
+    const { leader, msOf, readFor, witnesses } = await start(cluster);
+    await readFor(500);
+    const trusted = vi.spyOn(DataNodeConnection.prototype, "isTrusted");
+    onTestFinished(() => trusted.mockRestore());
+    trusted.mockImplementation((peer) => peer === leader.peer);
+    expect(await msOf()).toBe(30);
+    expect(new Set(await readFor(witnessPeriodMs + 500))).toEqual(new Set([20]));
+    expect(witnesses()).toEqual([]);
+  }),
+);
+
+test(
+  "the answer of a leader that was replaced without knowing it is not used",
+  inFiveMs(async (cluster) => {
+    const { leader, followers, counts, readFor } = await start(cluster);
+    await readFor(500);
+    const peers = followers.map(({ peer }) => peer);
+    cluster.memory.partitionOneWay([leader.peer], peers);
+    cluster.memory.partitionOneWay(peers, [leader.peer]);
+    // Its timers stand still, so it does not step down.
+    leader.clock.pause();
+    await cluster.until(
+      () => followers.some(({ dataNode }) => dataNode.group.status.value.isLeader),
+      4_000,
+    );
+    await (await leaderOf(followers).open(Counts)).set("a", 2);
+    const { role } = leader.dataNode.group.status.value;
+    // The stale answer arrives before the refusal of the witness.
+    cluster.memory.change({ latencyMs: (from, to) => ([from, to].includes(leader.peer) ? 5 : 10) });
+    const reading = counts.get("a");
+    await cluster.sleep(7);
+    leader.clock.resume();
+    expect(role).toBe("leader");
+    expect(await reading).toBe(2);
+  }),
+);
