@@ -10,6 +10,8 @@ export interface Conditions {
   readonly sharesDataNodes: boolean;
   /** How many data nodes list each space at first. Up to three are founders. On disk, the others may hold nothing. */
   readonly dataNodes: number;
+  /** The voters of each space on disk. Default: as in production. */
+  readonly replicas?: number | undefined;
   /** How long a data node may be away before its spaces are copied to others, in milliseconds. Default: as in production. */
   readonly replaceAfterMs?: number | undefined;
   /** How long balancing hands no leadership to a data node that was away, in milliseconds. Default: as in production. */
@@ -69,6 +71,7 @@ export function combineConditions(
   return {
     spaces: [...new Set(all.flatMap((one) => one.spaces))],
     sharesDataNodes: all.some((one) => one.sharesDataNodes),
+    replicas: all.find((one) => one.replicas)?.replicas,
     replaceAfterMs: all.find((one) => one.replaceAfterMs)?.replaceAfterMs,
     probationMs: all.find((one) => one.probationMs)?.probationMs,
     dataNodes: Math.max(...all.map((one) => one.dataNodes)),

@@ -33,6 +33,7 @@ import { workflows } from "../../../packages/store/test/jobs/workflow/simulation
 import { elections } from "../../../packages/store/test/lock/simulation/workload.ts";
 import { updates } from "../../../packages/store/test/map/simulation/updates.ts";
 import { placement } from "../../../packages/store/test/placement/simulation/workload.ts";
+import { reads } from "../../../packages/store/test/reads/simulation/workload.ts";
 import { data } from "../../../packages/store/test/simulation/workload.ts";
 import { isolation } from "../../../packages/store/test/spaces/simulation/isolation.ts";
 import { names } from "../../../packages/store/test/spaces/simulation/names.ts";
@@ -148,6 +149,8 @@ const solitary: readonly Workload[] = [
   leaders,
   // It aims its own faults at transfers of megabytes, and some of its seeds fill the key space.
   bulk,
+  // It deposes its leaders itself, and its model knows no restore.
+  reads,
 ];
 
 /** What `pnpm sim` can run, by name. */

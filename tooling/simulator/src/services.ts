@@ -49,6 +49,7 @@ export function simulatedServices(machine: Machine, sim: Simulation): ServiceFac
       mayBeSeed: isOnlySeed,
       storage: isDurable ? onDisk : memoryStorage(),
       engine: modelEngine,
+      replicas: conditions.replicas,
       replaceAfterMs: conditions.replaceAfterMs,
       probationMs: conditions.probationMs,
       quotaBytes: machine.quotaBytes,

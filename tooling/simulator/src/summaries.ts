@@ -39,6 +39,7 @@ const summaries: Readonly<Record<string, string>> = {
   queue: "Job queues with misbehaving handlers",
   quota: "The quota, collection limits and eviction",
   raft: "The members of Raft groups",
+  reads: "Reads at a leader that has been deposed and does not know it",
   reconnect: "Clients behind DNS or a load balancer, through resets, new addresses and failovers",
   "recorder-restarts":
     "Recorders of a feed without recent items that are away for up to ten minutes",

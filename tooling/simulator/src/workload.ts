@@ -23,7 +23,7 @@ export interface Workload<Plan = unknown> {
    * to all workloads of the run, so a limit on which the models of others rely may be lowered only if `isAlone`.
    */
   limits?(plan: Plan, isAlone: boolean): readonly (readonly [limits: object, lowered: object])[];
-  /** At most two, from a `planted-bugs.ts` that imports nothing of the product but types. */
+  /** At most one for each promise, from a `planted-bugs.ts` that imports nothing of the product but types. */
   readonly plantedBugs: readonly PlantedBug<Plan>[];
   /** Prepares a run. The machines of the data nodes exist by now, but have not started. */
   create(sim: Simulation, plan: Plan, dice: Dice): WorkloadRun;
