@@ -52,7 +52,7 @@ async function cutEverywhere(isLastMarked: boolean): Promise<string[]> {
   if (!after) throw new Error("nothing was synced");
   const [file] = disk.files(group).filter(({ name }) => name.startsWith("log-"));
   const found: string[] = [];
-  for (let bytes = 0; bytes < (file?.bytes ?? 0); bytes++) {
+  for (let bytes = 0; bytes <= (file?.bytes ?? 0); bytes++) {
     const cut = after.fork();
     cut.crash("kept");
     cut.truncate(group, file?.name ?? "", bytes);
