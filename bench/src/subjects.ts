@@ -325,6 +325,7 @@ export const subjects: Readonly<Record<string, Subject>> = {
       "group-N": "A group, with callers on N of the nodes",
       "blocking-N": "A handler that blocks its process, with callers on N of the nodes",
       "awaiting-N": "A handler that blocks after an `await`, with callers on N of the nodes",
+      "awaiting-slight": "The same at 1.2 times its capacity",
       "pool-N": "A pool with `maxConcurrent`, with callers on N of the nodes",
     },
     sides: {},
