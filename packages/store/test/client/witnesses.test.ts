@@ -3,11 +3,12 @@
 import type { PeerId } from "@mosaik/primitives";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
+import { connectionDefaults } from "../../../transport/src/config.ts";
 import { DataNodeConnection } from "../../src/client/connection.ts";
 import { witnessPeriodMs, witnessSendsMin } from "../../src/config.ts";
 import type { KeyspaceLink } from "../../src/engine/wire.ts";
 import { defineMap } from "../../src/index.ts";
-import { type Cluster, inCluster, leaderOf, type Server } from "../cluster.ts";
+import { type Client, type Cluster, inCluster, leaderOf, type Server } from "../cluster.ts";
 
 const Counts = defineMap("counts", { schema: z.number() });
 
@@ -129,6 +130,41 @@ test(
     expect(first).toBeLessThanOrEqual(110);
     expect(Math.max(...later)).toBe(20);
     expect(await msOf()).toBe(10);
+  }),
+);
+
+test(
+  "a reading client adds a connection to one follower, which closes when it is idle",
+  inFiveMs(async (cluster) => {
+    const servers = await cluster.dataNodes();
+    await cluster.sleep(20_000);
+    const leader = leaderOf(servers);
+    const clients: Client[] = [];
+    while (clients.length < 18) clients.push(await cluster.client());
+    const maps = await Promise.all(clients.map((client) => client.open(Counts)));
+    const connected = (server: Server): number =>
+      clients.filter(({ peer }) => server.connections.value.has(peer)).length;
+    const atFollowers = (): number =>
+      servers.reduce((sum, server) => sum + (server === leader ? 0 : connected(server)), 0);
+    const read = () => Promise.all(maps.map((counts) => counts.get("a")));
+    const idleSeconds = (2 * witnessPeriodMs + connectionDefaults.idleMs) / 1_000 + 2;
+    await read();
+    await cluster.sleep(idleSeconds * 1_000);
+    // A follower is connected to a few clients anyway, as their neighbour in the gossip.
+    const neighbours = atFollowers();
+    expect(neighbours).toBeLessThan(clients.length);
+
+    for (let reads = 0; reads < 2 * witnessSendsMin; reads++) await read();
+    for (let seconds = 0; seconds < idleSeconds; seconds++) {
+      await cluster.sleep(1_000);
+      await read();
+    }
+    expect(atFollowers()).toBeGreaterThanOrEqual(clients.length);
+    expect(atFollowers()).toBeLessThanOrEqual(clients.length + neighbours);
+
+    await cluster.sleep(idleSeconds * 1_000);
+    expect(atFollowers()).toBeLessThanOrEqual(neighbours);
+    expect(connected(leader)).toBe(clients.length);
   }),
 );
 
