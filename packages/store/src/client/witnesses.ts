@@ -30,12 +30,15 @@ interface WitnessListener {
 interface Witness {
   readonly link: KeyspaceLink;
   readonly claim: string;
+  /** The time of its quickest confirmation in the present period, in milliseconds. */
+  quickestMs?: number | undefined;
 }
 
 /** The question for the reads with the ids from `first` to `last`. It was sent after all of them began. */
 interface Question {
   readonly first: number;
   readonly last: number;
+  readonly sentAtMs: number;
   readonly missing: Set<Witness>;
   /** The answers of the leader that have come before those of the witnesses. */
   readonly held: Numbered[];
@@ -76,7 +79,8 @@ export class Witnesses {
     if (chosen.length === 0 || this.#questions.length >= witnessQuestionsMax) return false;
     this.#sends++;
     const first = last - reads.length + 1;
-    this.#questions.push({ first, last, missing: new Set(chosen), held: [] });
+    const sentAtMs = this.#clock.monotonic();
+    this.#questions.push({ first, last, sentAtMs, missing: new Set(chosen), held: [] });
     const claims = chosen.map(({ claim }) => claim);
     for (const some of inMessages(reads))
       leader.send({ kind: "read-witnessed", claims, reads: some });
@@ -113,7 +117,7 @@ export class Witnesses {
     if (chosen === this.#chosen && usable.length >= needed) {
       chosen.push(...usable.splice(0, needed));
       for (const witness of chosen) this.#listen(witness);
-      this.#closeWhenIdle();
+      this.#reviewEachPeriod(rttMsMax);
     }
     for (const { link } of usable) link.close();
   }
@@ -164,7 +168,10 @@ export class Witnesses {
         const isConfirmed = message.kind === "witnessed" && message.isTrue;
         if (!isConfirmed || !this.#nodes.isTrusted(witness.link.peer)) return this.#failed(witness);
         const question = this.#questions.find(({ last }) => last === message.id);
-        if (!question?.missing.delete(witness) || question.missing.size > 0) return;
+        if (!question?.missing.delete(witness)) return;
+        const tookMs = this.#clock.monotonic() - question.sentAtMs;
+        witness.quickestMs = Math.min(tookMs, witness.quickestMs ?? tookMs);
+        if (question.missing.size > 0) return;
         this.#questions.splice(this.#questions.indexOf(question), 1);
         if (question.held.length > 0) this.#listener.confirmed(question.held);
       },
@@ -194,11 +201,15 @@ export class Witnesses {
       });
   }
 
-  #closeWhenIdle(): void {
+  /** Closes the links once they are idle, or once a witness has become slower than the leader's own round. */
+  #reviewEachPeriod(rttMsMax: number): void {
     this.#sends = 0;
+    for (const witness of this.#chosen) witness.quickestMs = undefined;
     this.#idleness = this.#clock.after(witnessPeriodMs, () => {
-      if (this.#sends === 0) this.close();
-      else this.#closeWhenIdle();
+      const slow = this.#chosen.find(({ quickestMs = 0 }) => quickestMs > rttMsMax);
+      if (slow !== undefined) this.#failed(slow);
+      else if (this.#sends === 0) this.close();
+      else this.#reviewEachPeriod(rttMsMax);
     });
   }
 }

@@ -118,6 +118,21 @@ test(
 );
 
 test(
+  "a witness that becomes slower than the leader's round gives way to the other voter",
+  inFiveMs(async (cluster) => {
+    const { client, msOf, readFor, witnesses } = await start(cluster);
+    await readFor(500);
+    const ends = [client.peer, ...witnesses()];
+    cluster.memory.change({
+      latencyMs: (from, to) => (ends.includes(from) && ends.includes(to) ? 15 : 5),
+    });
+    expect(await msOf()).toBe(30);
+    await readFor(3 * witnessPeriodMs);
+    expect(await msOf()).toBe(10);
+  }),
+);
+
+test(
   "a silent witness delays one read, and the other voter takes its place",
   inFiveMs(async (cluster) => {
     const { client, msOf, readFor, witnesses } = await start(cluster);

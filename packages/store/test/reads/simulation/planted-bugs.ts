@@ -14,10 +14,10 @@ export const readBugs: readonly PlantedBug[] = [
     bug: "a read shares a question to the witnesses that was sent before the read began",
     patches: [
       {
-        from: "this.#questions.push({ first, last, missing: new Set(chosen), held: [] });",
+        from: "this.#questions.push({ first, last, sentAtMs, missing: new Set(chosen), held: [] });",
         to: `const open = this.#questions.at(-1);
           if (open?.last === first - 1) Object.assign(open, { last });
-          else this.#questions.push({ first, last, missing: new Set(chosen), held: [] });`,
+          else this.#questions.push({ first, last, sentAtMs, missing: new Set(chosen), held: [] });`,
       },
       {
         from: "({ last }) => last === message.id",
