@@ -1,4 +1,5 @@
 import { digest } from "@mosaik/primitives";
+import { adoptBytes, freeBytes, ownsBytes } from "@mosaik/primitives/internal";
 import { frameHeaderBytes, frameLength } from "@mosaik/transport/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
@@ -6,7 +7,7 @@ import { frameBytesMax, offerChunksMax, offerHashesMax } from "../config.ts";
 import { noData } from "../raft/log.ts";
 import { configuration, type InstanceId, type MemberKind, memberId } from "../raft/membership.ts";
 import type { InstallSnapshot, Message } from "../raft/messages.ts";
-import { decodeFrame, encodeFrame, type Frame } from "./frames.ts";
+import { decodeFrame, decodeFrames, encodeFrame, type Frame } from "./frames.ts";
 
 const position = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER - 100 });
 const bytes = fc.uint8Array({ maxLength: 60 });
@@ -244,4 +245,19 @@ describe("frames", () => {
     const bare: Frame = { kind: "raft", message };
     expect(decodeFrame(payloadOf(bare))).toBeUndefined();
   });
+});
+
+it("gives the buffer of an append to its last command, and not to a configuration that follows", () => {
+  const entries = [
+    { index: 1, term: 1, kind: "command", data: new Uint8Array(50_000), configuration: undefined },
+    { index: 2, term: 1, kind: "configuration", data: noData, configuration: configuration([]) },
+  ] as const;
+  const position = { prevIndex: 0, prevTerm: 0, commit: 0, answered: true };
+  const message = { kind: "append", instance: own, term: 1, entries, ...position } as const;
+  const received = adoptBytes(new Uint8Array(encodeFrame({ kind: "raft", message })));
+  const [frame] = decodeFrames(received, 1) as [{ message: typeof message }];
+  const [command, last] = frame.message.entries;
+  expect([ownsBytes(command.data), ownsBytes(last.data)]).toEqual([true, false]);
+  freeBytes(noData); // as any member does when an earlier configuration leaves its log
+  expect(command.data).toHaveLength(50_000);
 });

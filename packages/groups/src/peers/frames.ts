@@ -203,9 +203,12 @@ export function decodeFrames(bytes: Uint8Array, count: number): Frame[] {
     frames.push(frame);
   }
   const [first] = frames;
-  // The entries leave the log in order, so the last one owns their buffer.
-  if (count === 1 && first?.kind === "raft" && first.message.kind === "append")
-    passBytes(bytes, first.message.entries.at(-1)?.data ?? bytes);
+  if (count === 1 && first?.kind === "raft" && first.message.kind === "append") {
+    // The entries leave the log in order, so the last view of their buffer owns it. A configuration has no such view:
+    // its data is one empty array that all groups of the process share.
+    const last = first.message.entries.findLast(({ data }) => data.buffer === bytes.buffer);
+    if (last) passBytes(bytes, last.data);
+  }
   return frames;
 }
 
