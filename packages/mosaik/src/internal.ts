@@ -6,7 +6,7 @@
  */
 
 export { type JobSignal, signalsOf } from "@mosaik/store/internal";
-export { commandVerdict, driftMs, rateHistoryMs } from "./operations/config.ts";
+export { commandVerdict, driftMs, rateHistoryMs, rateSpanMs } from "./operations/config.ts";
 export { type DataAccess, dataAccessOf } from "./operations/data-access.ts";
 export {
   catchUpShare,
@@ -37,7 +37,13 @@ export {
   type ObservedRecorder,
   type ObservedView,
 } from "./operations/snapshot/event-logs.ts";
-export { type Earlier, flowRate, recentValues } from "./operations/snapshot/flow-rate.ts";
+export {
+  type Counter,
+  counterOf,
+  type Earlier,
+  flowRate,
+  recentValues,
+} from "./operations/snapshot/flow-rate.ts";
 export {
   bestReport,
   groupsOf,
@@ -79,9 +85,12 @@ export {
   type ObservedRefusal,
   type ObservedStream,
   type ObservedSubscription,
+  readCountersOf,
+  sentPerSecond,
   streamsOf,
 } from "./operations/snapshot/streams.ts";
 export { isInspectable, nameFrom, roleFrom } from "./operations/snapshot/tags.ts";
+export { sharesOf, totalRate } from "./operations/snapshot/total-rate.ts";
 export {
   findDataNodes,
   inspectPeer,

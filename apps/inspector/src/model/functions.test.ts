@@ -77,6 +77,15 @@ it("names the handlers that a caller avoids, and why", () => {
   expect(quote?.callers[0]?.avoided).toEqual([{ handler: "b", state: "circuit-open" }]);
 });
 
+it("a caller avoids no handler for its failures if all that it can reach fail", () => {
+  const failing = { pending: 0, state: "circuit-open" } as const;
+  const handlers = { b: failing, c: failing, d: { pending: 0, state: "unreachable" } } as const;
+  const [quote] = functionsOf(applyFacts(emptySnapshot, [report(1_000, {}, { handlers })]));
+  expect(quote?.callers).toMatchObject([
+    { avoided: [{ handler: "d", state: "unreachable" }], hasNoHealthyHandler: true },
+  ]);
+});
+
 it("calls that ended before the page was opened have no share of the last minute", () => {
   const facts = [1_000, 5_000].map((at) => report(at, { calls: 50, failed: 10 }, {}));
   const [quote] = functionsOf(applyFacts(emptySnapshot, facts));

@@ -4,12 +4,22 @@ import {
   isFailure,
   type ServedFunctionInfo,
 } from "@mosaik/functions/internal";
-import { type Earlier, flowRate, rateHistoryMs, recentValues } from "mosaik/internal";
+import {
+  type Counter,
+  counterOf,
+  type Earlier,
+  flowRate,
+  rateHistoryMs,
+  recentValues,
+  sharesOf,
+} from "mosaik/internal";
 import { earlierOf, type Peer, type Snapshot, sectionOf } from "./snapshot.ts";
 
 /** The latest calls of one side of a function. Figures are `undefined` until two reports have arrived. */
 interface Recent {
+  /** The rates of a function's handlers have one span, so that they add up to the rate of the function. */
   readonly callsPerSecond: number | undefined;
+  readonly counter: Counter;
   /** Share of the calls of the last minute that failed, 0 to 1; `undefined` without calls. */
   readonly failedShare: number | undefined;
   /** Mean duration of these calls, or of all if there were none lately, ms. */
@@ -37,6 +47,8 @@ export interface Caller extends Recent {
   readonly outcomes: Readonly<Record<string, number>>;
   /** Handlers that get no calls of this node, and the reason. */
   readonly avoided: readonly { readonly handler: string; readonly state: string }[];
+  /** True if every handler that it can reach keeps failing. It then calls them all the same. */
+  readonly hasNoHealthyHandler: boolean;
 }
 
 /** A function, as inspected nodes report it. */
@@ -46,9 +58,14 @@ export interface RemoteFunction {
   readonly version: number;
   readonly handlers: readonly Handler[];
   readonly callers: readonly Caller[];
+  /** The calls that it has served, also on nodes that have left lately. Without handlers, those of its callers. */
+  readonly counters: readonly Counter[];
 }
 
-type Draft = RemoteFunction & { readonly handlers: Handler[]; readonly callers: Caller[] };
+interface Draft extends Pick<RemoteFunction, "id" | "name" | "version"> {
+  readonly handlers: Handler[];
+  readonly callers: Caller[];
+}
 
 /** The functions of the network, sorted by name. `down` has the ids of those whose handlers have all disappeared. */
 export function functionsOf(snapshot: Snapshot, down: readonly string[] = []): RemoteFunction[] {
@@ -73,8 +90,27 @@ export function functionsOf(snapshot: Snapshot, down: readonly string[] = []): R
         draft(called).callers.push(callerOf(peer, called));
     }
   }
+  const departed = snapshot.departed.filter(
+    ({ id, leftAt }) => snapshot.at - leftAt < rateHistoryMs && !snapshot.peers.has(id),
+  );
   const order = (one: RemoteFunction): string => `${one.name} ${`${one.version}`.padStart(5)}`;
-  return [...found.values()].sort((a, b) => (order(a) < order(b) ? -1 : 1));
+  return [...found.values()]
+    .map((one) => withCounters(one, departed))
+    .sort((a, b) => (order(a) < order(b) ? -1 : 1));
+}
+
+/** Without the calls of the handlers that have left, the rate of a function would drop during every deploy. */
+function withCounters(draft: Draft, departed: readonly Peer[]): RemoteFunction {
+  const { id, handlers, callers } = draft;
+  if (handlers.length === 0) return { ...draft, counters: callers.map(({ counter }) => counter) };
+  const former = departed.flatMap((peer) => {
+    const served = sectionOf(peer, FunctionsSection)?.served[id];
+    return served === undefined ? [] : [handlerOf(peer, served)];
+  });
+  const counters = [...handlers, ...former].map(({ counter }) => counter);
+  const shareOf = sharesOf(counters);
+  const shares = handlers.map((one) => ({ ...one, callsPerSecond: shareOf([one.counter]) }));
+  return { ...draft, handlers: shares, counters };
 }
 
 /**
@@ -105,8 +141,15 @@ function handlerOf(peer: Peer, served: ServedFunctionInfo): Handler {
 function callerOf(peer: Peer, called: CalledFunctionInfo): Caller {
   const earlier = earlierOf(peer, FunctionsSection);
   const { pending, outcomes, handlers } = called;
+  const reachable = Object.values(handlers).filter(({ state }) => state !== "unreachable");
+  // An open circuit only steers calls to other handlers, so it does nothing if there are none.
+  const hasNoHealthyHandler =
+    reachable.length > 0 && reachable.every(({ state }) => state === "circuit-open");
   const avoided = Object.entries(handlers)
-    .filter(([, { state }]) => state === "circuit-open" || state === "unreachable")
+    .filter(
+      ([, { state }]) =>
+        state === "unreachable" || (state === "circuit-open" && !hasNoHealthyHandler),
+    )
     .map(([handler, { state }]) => ({ handler, state }));
   const now = countsOf(called);
   return {
@@ -115,6 +158,7 @@ function callerOf(peer: Peer, called: CalledFunctionInfo): Caller {
     failed: now.failed,
     outcomes,
     avoided,
+    hasNoHealthyHandler,
     ...recent(now, earlier, (then) => {
       const before = then.called[called.function] ?? then.calledEarlier[called.function];
       return before && countsOf(before);
@@ -150,8 +194,10 @@ function recent<Value>(
   const from = startOfShare(now, earlier, countsIn);
   const calls = now.calls - from.calls;
   const overallMeanMs = now.calls === 0 ? undefined : now.totalMs / now.calls;
+  const counter = counterOf(now.calls, earlier, (value) => countsIn(value)?.calls);
   return {
-    callsPerSecond: flowRate(now.calls, earlier, (value) => countsIn(value)?.calls),
+    callsPerSecond: flowRate(counter),
+    counter,
     failedShare: calls > 0 ? (now.failed - from.failed) / calls : undefined,
     meanMs: calls > 0 ? (now.totalMs - from.totalMs) / calls : overallMeanMs,
   };

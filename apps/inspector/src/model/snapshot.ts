@@ -6,14 +6,30 @@ import { ClientSection, ViewsSection } from "@mosaik/store/internal";
 import { StreamsSection, TopicsSection } from "@mosaik/streams/internal";
 import { NodeSection, type Section } from "@mosaik/transport";
 import { applyDelta, difference, type Plain } from "@mosaik/transport/internal";
-import { advanceWindow, type Earlier, type RateWindow, samplesIn } from "mosaik/internal";
+import {
+  advanceWindow,
+  type Earlier,
+  type RateWindow,
+  rateSpanMs,
+  samplesIn,
+} from "mosaik/internal";
 import type { Access, Entry, Fact, Reach } from "./fact.ts";
+
+/** A value of a section, with the time at which it arrived. */
+interface Sample {
+  readonly at: number;
+  readonly value: Plain;
+  /** The value before it, at the beginning and at the end of a time in which the section did not change. */
+  readonly pause?: readonly Sample[] | undefined;
+}
 
 /** The value of a section, with an earlier one for computing rates. */
 interface SectionValue {
   readonly at: number;
   readonly value: Plain;
-  readonly window: RateWindow<{ readonly at: number; readonly value: Plain }> | undefined;
+  /** The time between this value and the one before it, or 0 for the first value. */
+  readonly afterMs: number;
+  readonly window: RateWindow<Sample> | undefined;
 }
 
 /** Everything that is known about a peer. */
@@ -133,13 +149,34 @@ function applySection(
   if (applied === undefined) return; // The page could not decode the message before this one. The next feed starts anew.
   // Every feed begins with the whole state, most of which the page already has.
   if (held !== undefined && "to" in delta && difference(held.value, delta.to) === undefined) return;
-  const latest = { at, value: applied.value };
   const first = held && { at: held.at, value: held.value };
+  const pause = flowSections.has(name) ? first && pauseAfter(first, at, known) : undefined;
+  const latest: Sample = { at, value: applied.value, pause };
   const earlier = held?.window ?? (first && { before: first, next: first });
   const keep = flowSections.has(name) ? (sample: typeof latest) => sample : undefined;
   const window = earlier && advanceWindow(earlier, latest, (sample) => at - sample.at, keep);
-  const sections = new Map(known?.sections).set(name, { ...latest, window });
+  const sections = new Map(known?.sections).set(name, {
+    at,
+    value: latest.value,
+    afterMs: at - (held?.at ?? at),
+    window,
+  });
   updatePeer(draft, id, { sections, heardAt: at });
+}
+
+/**
+ * Only changes are sent, so a value that follows a pause would seem to have grown during all of it. Most sections are
+ * read twice as often as the node's clock, so the former value still held half of that interval ago.
+ */
+function pauseAfter(held: Sample, at: number, peer: Peer | undefined): Sample[] | undefined {
+  const everyMs = reportIntervalOf(peer);
+  if (everyMs <= 0 || at - held.at < Math.max(rateSpanMs, 1.5 * everyMs)) return undefined;
+  return [held, { at: at - everyMs / 2, value: held.value }];
+}
+
+/** How often a node reports its clock, in milliseconds, or 0 if that is unknown. It grows with the size of the network. */
+function reportIntervalOf(peer: Peer | undefined): number {
+  return peer?.sections.get(NodeSection.name)?.afterMs ?? 0;
 }
 
 /** Cached results of validation. Invalid values count as missing. */
@@ -170,11 +207,17 @@ export function earlierOf<Value, Query>(
   const value = checkedValue(isQuiet ? held.value : window?.before.value, section);
   const elapsedMs = isQuiet ? quietMs : spanMs;
   if (value === undefined || elapsedMs <= 0) return undefined;
-  const history = [...(window ? samplesIn(window) : []), held].flatMap((sample) => {
+  const kept = (window ? samplesIn(window) : []).flatMap((one) => [...(one.pause ?? []), one]);
+  const history = [...kept, held].flatMap((sample) => {
     const past = checkedValue(sample.value, section);
     return past === undefined ? [] : [{ value: past, elapsedMs: reportedAt - sample.at }];
   });
-  return { value, elapsedMs, history };
+  return {
+    value,
+    elapsedMs,
+    history,
+    reporting: { atMs: reportedAt, everyMs: reportIntervalOf(peer) },
+  };
 }
 
 function checkedValue<Value, Query>(

@@ -96,6 +96,12 @@ export function FunctionDetail({ of }: { readonly of: RemoteFunction }) {
       tools={<Link screen="functions">All functions</Link>}
     >
       {handlers.length === 0 && <p class="notice error">No inspected node serves this function.</p>}
+      {callers.some(({ hasNoHealthyHandler }) => hasNoHealthyHandler) && (
+        <p class="notice error">
+          A caller finds that all handlers within its reach keep failing. It has no other handler,
+          so it goes on calling them. “Served by” shows where the calls go.
+        </p>
+      )}
       <p class="hint">
         “Failed” and “Duration” are those of about the last minute. A declared error is no failure.
       </p>

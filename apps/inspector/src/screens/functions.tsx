@@ -1,4 +1,4 @@
-import { formatDuration, sumOf } from "mosaik/internal";
+import { formatDuration, totalRate } from "mosaik/internal";
 import { failuresOf, functionsOf, type RemoteFunction } from "../model/functions.ts";
 import { downChannelsIn } from "../model/outage.ts";
 import { type Column, countColumn, DataTable, troubleColumn } from "../parts/data-table.tsx";
@@ -11,11 +11,7 @@ import { view } from "../shell/app.ts";
 import { route, updateRoute } from "../shell/route.ts";
 import { FunctionDetail, Share } from "./function-detail.tsx";
 
-/** The sides that count the calls: handlers, or callers if no handler is inspected. */
-const sidesOf = ({ handlers, callers }: RemoteFunction) =>
-  handlers.length > 0 ? handlers : callers;
-const rateOf = (row: RemoteFunction): number | undefined =>
-  sumOf(sidesOf(row).map(({ callsPerSecond }) => callsPerSecond));
+const rateOf = ({ counters }: RemoteFunction): number | undefined => totalRate(counters);
 const runningOf = ({ handlers }: RemoteFunction): number =>
   handlers.reduce((sum, { running }) => sum + running, 0);
 const refusedOf = ({ handlers }: RemoteFunction): number =>

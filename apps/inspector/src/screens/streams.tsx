@@ -1,5 +1,11 @@
 import { formatBytes } from "@mosaik/primitives/internal";
-import { longestQueueOf, lossesOf, type ObservedStream, sumOf } from "mosaik/internal";
+import {
+  longestQueueOf,
+  lossesOf,
+  type ObservedStream,
+  sentPerSecond,
+  totalRate,
+} from "mosaik/internal";
 import { downChannelsIn } from "../model/outage.ts";
 import { mayHaveLostMore } from "../model/streams.ts";
 import { type Column, countColumn, DataTable } from "../parts/data-table.tsx";
@@ -15,9 +21,9 @@ import { lazy } from "./lazy.tsx";
 const StreamDetail = lazy(async () => (await import("./stream-detail.tsx")).StreamDetail);
 
 const rateOf = ({ producers }: ObservedStream): number | undefined =>
-  sumOf(producers.map(({ itemsPerSecond }) => itemsPerSecond));
+  totalRate(producers.map(({ counter }) => counter));
 const bytesOf = ({ subscriptions }: ObservedStream): number | undefined =>
-  sumOf(subscriptions.map(({ bytesPerSecond }) => bytesPerSecond));
+  sentPerSecond(subscriptions, "bytes");
 
 function lossColumn(
   name: string,

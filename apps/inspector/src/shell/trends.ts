@@ -1,5 +1,5 @@
 import { signal } from "@preact/signals";
-import { lossesOf, sumOf } from "mosaik/internal";
+import { lossesOf, sentPerSecond, totalRate } from "mosaik/internal";
 import type { View } from "../model/view.ts";
 import { hasBegun, view } from "./app.ts";
 
@@ -18,12 +18,12 @@ export const trends = signal<Trends>(none);
 /** The present figures of streams and functions. A rate is `undefined` until two reports have arrived. */
 export function figuresOf({ streams, functions }: View) {
   const subscriptions = streams.flatMap((stream) => stream.subscriptions);
-  const handlers = functions.flatMap((each) => each.handlers);
+  const served = functions.filter(({ handlers }) => handlers.length > 0);
   return {
     subscriptions: subscriptions.length,
-    items: sumOf(subscriptions.map(({ itemsPerSecond }) => itemsPerSecond)),
+    items: sentPerSecond(subscriptions, "items"),
     lost: streams.reduce((sum, stream) => sum + lossesOf(stream).lastHour, 0),
-    calls: sumOf(handlers.map(({ callsPerSecond }) => callsPerSecond)),
+    calls: totalRate(served.flatMap(({ counters }) => counters)),
   };
 }
 

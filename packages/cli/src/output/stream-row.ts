@@ -3,6 +3,7 @@ import {
   lossesOf,
   type ObservedStream,
   type ObservedSubscription,
+  sentPerSecond,
   sumOf,
 } from "mosaik/internal";
 
@@ -29,7 +30,7 @@ export interface StreamRow {
 
 /** Sums up the figures of a stream. */
 export function streamRow(stream: ObservedStream): StreamRow {
-  const { id, name, codec, version, producers, consumers, subscriptions } = stream;
+  const { id, name, codec, version, producers, consumers } = stream;
   return {
     name,
     stream: id,
@@ -38,7 +39,7 @@ export function streamRow(stream: ObservedStream): StreamRow {
     producers: producers.length,
     consumers: consumers.length,
     itemsPerSecond: Math.round(sumOf(producers.map((one) => one.recentPerSecond)) ?? 0),
-    bytesPerSecond: Math.round(sumOf(subscriptions.map((one) => byteRateOf(one, stream))) ?? 0),
+    bytesPerSecond: Math.round(byteRateOf(stream)),
     dropped: lossesOf(stream).total,
     waitingItems: longestQueueOf(stream),
     refusedSends: producers.reduce((sum, { refusedSends }) => sum + refusedSends, 0),
@@ -48,13 +49,20 @@ export function streamRow(stream: ObservedStream): StreamRow {
 /** Below this many items per second, too few items fall between two samples to tell a rate. */
 const sampledRateMin = 20;
 
-/** The bytes per second of a subscription. For a slow producer, they follow from its rate and the bytes that an item has cost. */
-function byteRateOf(
-  { id, producer, group, bytes, bytesPerSecond }: ObservedSubscription,
+/** The bytes per second of all subscriptions. */
+function byteRateOf(stream: ObservedStream): number {
+  const estimates = stream.subscriptions.map((one) => slowByteRateOf(one, stream));
+  const sampled = stream.subscriptions.filter((_, at) => estimates[at] === undefined);
+  return sumOf([...estimates, sentPerSecond(sampled, "bytes")]) ?? 0;
+}
+
+/** The bytes per second of a subscription to a slow producer. They follow from its rate and the bytes that an item has cost. */
+function slowByteRateOf(
+  { id, producer, group, bytes }: ObservedSubscription,
   { producers, subscriptions }: ObservedStream,
 ): number | undefined {
   const rate = producers.find(({ peer }) => peer === producer)?.recentPerSecond;
-  if (rate === undefined || rate >= sampledRateMin) return bytesPerSecond;
+  if (rate === undefined || rate >= sampledRateMin) return undefined;
   // The members of a consumer group share the items.
   const sharing = subscriptions.filter(
     (one) =>

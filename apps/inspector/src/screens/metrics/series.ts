@@ -1,6 +1,6 @@
 import type { Infer } from "@mosaik/primitives";
 import type { MetricsSection } from "@mosaik/transport/internal";
-import { flowRate, recentValues } from "mosaik/internal";
+import { counterOf, flowRate, recentValues } from "mosaik/internal";
 
 /** A metric with all its series. */
 export type Metric = Infer<typeof MetricsSection.value>[string];
@@ -33,7 +33,7 @@ export function valuesOf(samples: Samples, quantile: number): (number | undefine
     totals.push({ at, counts });
     last = sample;
     if (metric.kind === "counter") {
-      shown = flowRate(counts[0] ?? 0, earlier, ([count = 0]) => count);
+      shown = flowRate(counterOf(counts[0] ?? 0, earlier, ([count = 0]) => count));
     } else {
       const [start] = recentValues(earlier);
       shown = start && quantileOf(quantile, metric.buckets ?? [], add(counts, start.value, -1));

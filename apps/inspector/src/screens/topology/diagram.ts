@@ -1,4 +1,4 @@
-import { sumOf } from "mosaik/internal";
+import { flowRatesOf } from "./flow-rates.ts";
 import type { Channel, End, Flow, NodeEnd } from "./flows.ts";
 import { foldsOf } from "./folds.ts";
 
@@ -14,7 +14,7 @@ export interface Arrow {
   readonly from: string;
   readonly to: string;
   readonly verb: string;
-  /** The sum of the rates that are known. */
+  /** The rate of its flows together, if it is known. */
   readonly perSecond: number | undefined;
   readonly isUncertain: boolean;
   /** True if all its flows are broken. */
@@ -70,6 +70,7 @@ export function diagramOf(
   const parallel = Map.groupBy(flows, ({ from, to }) =>
     JSON.stringify([boxKeyOf(from), boxKeyOf(to)]),
   );
+  const rateOf = flowRatesOf(flows, boxKeyOf);
   const arrows = [...parallel].flatMap(([key, all]): Arrow[] => {
     const [first] = all;
     if (first === undefined) return [];
@@ -79,7 +80,7 @@ export function diagramOf(
         from: boxKeyOf(first.from),
         to: boxKeyOf(first.to),
         verb: first.verb,
-        perSecond: sumOf(all.map(({ perSecond }) => perSecond)),
+        perSecond: rateOf(all),
         isUncertain: all.every(({ isUncertain }) => isUncertain === true),
         isBroken: all.every(({ isBroken }) => isBroken === true),
       },

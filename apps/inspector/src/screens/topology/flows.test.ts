@@ -1,5 +1,6 @@
 import { streamId } from "@mosaik/primitives";
 import { toolTag } from "@mosaik/primitives/internal";
+import { totalRate } from "mosaik/internal";
 import { expect, it } from "vitest";
 import {
   consumedStream,
@@ -149,7 +150,7 @@ it("a view lies between its log and the nodes that fold it, with a box for each 
     "revenue → api-3",
   ]);
   const folds = flows.filter(({ verb }) => verb === "folds");
-  expect(folds.map(({ perSecond }) => perSecond)).toEqual([10, undefined, undefined]);
+  expect(folds.map(({ counters = [] }) => totalRate(counters))).toEqual([10, undefined, undefined]);
   const notes = diagramOf(flows).boxes.flatMap((box) =>
     "channel" in box && box.channel.kind === "view"
       ? [box.channel.notes?.map(({ text }) => text)]
@@ -225,7 +226,8 @@ it("a rate falls to zero once the counters of a node have stopped changing", () 
       client("web", [{ name: "orders", added: 10 }], 1_000),
       client("web", [{ name: "orders", added: 14 }], 3_000),
     ];
-    return messageFlows(viewOf(node("web"), ...adds, section("web", "node", {}, at)))[0]?.perSecond;
+    const view = viewOf(node("web"), ...adds, section("web", "node", {}, at));
+    return diagramOf(messageFlows(view)).arrows[0]?.perSecond;
   };
   // At first, a pause after one increase may be the wait for the next batch.
   expect([rateAt(4_000), rateAt(8_000), rateAt(25_000)]).toEqual([2, undefined, 0]);

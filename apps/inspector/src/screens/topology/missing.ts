@@ -31,7 +31,7 @@ export function flowsWithMissing(view: View, flowsOf: (view: View) => Flow[]): F
   return all.map((flow) => {
     const [from, to] = [mark(flow.from), mark(flow.to)];
     if (!isMissing(from) && !isMissing(to)) return { ...flow, from, to };
-    return { ...flow, from, to, perSecond: undefined, isBroken: true };
+    return { ...flow, from, to, counters: undefined, perSecond: undefined, isBroken: true };
   });
 }
 

@@ -9,6 +9,7 @@ import { route, setScreenState } from "../../shell/route.ts";
 import { matches } from "../nodes/filter.ts";
 import { diagramOf, flowsAround } from "./diagram.ts";
 import { Drawing, EndLink } from "./drawing.tsx";
+import { flowRatesOf } from "./flow-rates.ts";
 import {
   type End,
   type Flow,
@@ -171,7 +172,10 @@ const keyOf = ({ from, to }: Flow): string => `${from.id} ${to.id}`;
 
 /** Each member of a consumer group brings the same flow from the log to the group. A report wins over an offer. */
 function rowsOf(flows: readonly Flow[]): Flow[] {
-  return [...Map.groupBy(flows, keyOf).values()].flatMap((same) => same.slice(0, 1));
+  const rateOf = flowRatesOf(flows);
+  return [...Map.groupBy(flows, keyOf).values()]
+    .flatMap((same) => same.slice(0, 1))
+    .map((flow) => ({ ...flow, perSecond: rateOf([flow]) }));
 }
 
 function detailsOf(end: End): string | undefined {

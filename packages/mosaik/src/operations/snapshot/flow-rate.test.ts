@@ -1,6 +1,6 @@
 import { World } from "@mosaik/testing";
 import { describe, expect, test } from "vitest";
-import { flowRate } from "./flow-rate.ts";
+import { counterOf, flowRate } from "./flow-rate.ts";
 import { advanceWindow, type RateWindow, samplesIn } from "./rates.ts";
 
 type Counter = (atMs: number) => number | undefined;
@@ -26,7 +26,7 @@ describe.each([1, 2, 3, 4, 5])("a reader that looks about once a second (seed %i
       const history = samplesIn(window).map((then) => ({ value: then, elapsedMs: at - then }));
       expect(history.length).toBeLessThanOrEqual(26);
       const earlier = { value: window.before, elapsedMs: at - window.before, history };
-      if (at >= fromMs) rates.push(flowRate(counter(at) ?? 0, earlier, counter));
+      if (at >= fromMs) rates.push(flowRate(counterOf(counter(at) ?? 0, earlier, counter)));
     }
     return rates;
   }

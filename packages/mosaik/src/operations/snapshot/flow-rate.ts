@@ -1,7 +1,7 @@
 import { rateHistoryMs, rateSpanMs } from "../config.ts";
 
 /** A value as it was some time ago. */
-interface PastValue<Value> {
+export interface PastValue<Value> {
   readonly value: Value;
   readonly elapsedMs: number;
 }
@@ -10,6 +10,35 @@ interface PastValue<Value> {
 export interface Earlier<Value> extends PastValue<Value> {
   /** All values that the reader has kept, oldest first. A reader that has looked only twice has none. */
   readonly history?: readonly PastValue<Value>[] | undefined;
+  /** Set by a reader that follows all nodes at once, so that the values of several nodes can be lined up. */
+  readonly reporting?: Reporting | undefined;
+}
+
+/** The latest report of a node, from which the ages of its values count. */
+interface Reporting {
+  /** The time of that report on the reader's clock, in milliseconds. */
+  readonly atMs: number;
+  /** The time since the report before it, or 0 if that is unknown. */
+  readonly everyMs: number;
+}
+
+/** A counter with its recent past. Rates must not be added, but counters can be: see `totalRate`. */
+export interface Counter {
+  /** Its values since it last began anew, oldest first, ending with the present one. */
+  readonly counts: readonly PastValue<number>[];
+  /** False if the reader has looked only twice and will not look again. */
+  readonly isWatched: boolean;
+  /** True if something is known to block the flow, so that a short quiet look already means zero. */
+  readonly isHeldUp: boolean;
+  readonly reporting?: Reporting | undefined;
+}
+
+/** The part of a counter's past over which its rate is measured. */
+interface Span {
+  readonly start: PastValue<number>;
+  readonly end: PastValue<number>;
+  /** The time between the two, and the time for which the next increase has been overdue. */
+  readonly lengthMs: number;
 }
 
 /** A rate spans this many increases of its counter: 15 seconds of a fast flow, or a minute of one item in ten seconds. */
@@ -23,29 +52,44 @@ const increasesOfEvenFlow = 4;
 const longLookMs = 20_000;
 
 /**
- * The rate of a counter per second, over a time that suits its flow. It is measured from one increase to another, so it
- * does not depend on whether a rare item or a batch has just arrived. It is `undefined` until the reader has seen enough.
- * A reader without a history has looked only twice and will not look again, so it gets the rate between its looks.
+ * A counter with the values that a reader has kept of it.
  *
  * @param countOf - Finds the counter in an earlier value.
- * @param isHeldUp - True if something is known to block the flow, so that a short quiet look already means zero.
  */
-export function flowRate<Value>(
+export function counterOf<Value>(
   count: number,
   earlier: Earlier<Value> | undefined,
   countOf: (value: Value) => number | undefined,
   isHeldUp = false,
-): number | undefined {
+): Counter {
   const counts = countsSinceReset(count, earlier, countOf);
+  const isWatched = earlier?.history !== undefined;
+  return { counts, isWatched, isHeldUp, reporting: earlier?.reporting };
+}
+
+/**
+ * The rate of a counter per second, over a time that suits its flow. It is measured from one increase to another, so it
+ * does not depend on whether a rare item or a batch has just arrived. It is `undefined` until the reader has seen enough.
+ * A reader without a history has looked only twice and will not look again, so it gets the rate between its looks.
+ */
+export function flowRate(counter: Counter): number | undefined {
+  const span = spanOf(counter);
+  if (span === undefined) return undefined;
+  return span === "idle" ? 0 : ((span.end.value - span.start.value) * 1_000) / span.lengthMs;
+}
+
+/** The span that suits a counter's flow. It is `undefined` until the reader has seen enough. */
+export function spanOf({ counts, isWatched, isHeldUp }: Counter): Span | "idle" | undefined {
   const [oldest] = counts;
+  const count = counts.at(-1)?.value ?? 0;
   if (oldest === undefined || oldest.elapsedMs <= 0) return undefined;
   const increases = counts
     .filter(({ value }, at) => value > (counts[at - 1] ?? oldest).value)
     .slice(-increasesPerRate - 1);
   const [first, last] = [increases[0], increases.at(-1)];
-  const isShortLook = earlier?.history !== undefined && oldest.elapsedMs < longLookMs;
+  const isShortLook = isWatched && oldest.elapsedMs < longLookMs;
   if (first === undefined || last === undefined)
-    return isShortLook && count > 0 && !isHeldUp ? undefined : 0;
+    return isShortLook && count > 0 && !isHeldUp ? undefined : "idle";
   // A lone increase has no rhythm. All that is known is the pause before it.
   const isLone = first.elapsedMs - last.elapsedMs < rateSpanMs;
   if (isLone && isShortLook && (count - oldest.value <= 1 || hasPause(counts))) return undefined;
@@ -58,10 +102,10 @@ export function flowRate<Value>(
     increases.length >= increasesOfEvenFlow &&
     !hasPause(counts.slice(counts.indexOf(first), counts.indexOf(last) + 1));
   const pauses = pausesUntilStopped[isLone ? "lone" : isEven ? "even" : "repeated"];
-  if (last.elapsedMs >= Math.max(stoppedAfterMinMs, pauses * pauseMs)) return 0;
+  if (last.elapsedMs >= Math.max(stoppedAfterMinMs, pauses * pauseMs)) return "idle";
   const overdueMs = Math.max(0, last.elapsedMs - Math.max(rateSpanMs, pauseMs));
-  const spanMs = start.elapsedMs - last.elapsedMs + overdueMs;
-  return spanMs > 0 ? ((last.value - start.value) * 1_000) / spanMs : undefined;
+  const lengthMs = start.elapsedMs - last.elapsedMs + overdueMs;
+  return lengthMs > 0 ? { start, end: last, lengthMs } : undefined;
 }
 
 /** True if the counter has stood still from one sample to the next. The present value may be too close to tell. */

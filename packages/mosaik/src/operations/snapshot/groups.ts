@@ -1,7 +1,7 @@
 import type { GroupMembership } from "@mosaik/groups/internal";
 import { invariant } from "@mosaik/primitives/internal";
 import { spaceOfMachine } from "@mosaik/store/internal";
-import { flowRate } from "./flow-rate.ts";
+import { counterOf, flowRate } from "./flow-rate.ts";
 import type { ObservedNode } from "./observed-node.ts";
 
 /** The health of a group, as its members report it. */
@@ -210,8 +210,10 @@ function commitRate(nodes: readonly NodeWithGroups[], id: string): number | unde
   const rates = nodes.flatMap(({ groups, earlier }) => {
     const now = groups?.[id];
     if (now === undefined) return [];
-    const rate = flowRate(now.commit, earlier?.groups, ({ [id]: then }) =>
-      then?.instance === now.instance ? then.commit : undefined,
+    const rate = flowRate(
+      counterOf(now.commit, earlier?.groups, ({ [id]: then }) =>
+        then?.instance === now.instance ? then.commit : undefined,
+      ),
     );
     return rate ?? [];
   });

@@ -96,7 +96,7 @@ export function perSecond(
   return ((now - before) * 1_000) / elapsedMs;
 }
 
-/** The sum of the known rates, or `undefined` if there are none. */
+/** The sum of the known figures, or `undefined` if there are none. Rates with different spans need `totalRate` instead. */
 export function sumOf(rates: readonly (number | undefined)[]): number | undefined {
   const known = rates.filter((rate) => rate !== undefined);
   return known.length === 0 ? undefined : known.reduce((sum, rate) => sum + rate, 0);

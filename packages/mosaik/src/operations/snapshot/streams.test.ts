@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { consumedStream, producedStream } from "../../../test/operations/sections.ts";
 import { compareReports } from "./rates.ts";
-import { streamsOf } from "./streams.ts";
+import { sentPerSecond, streamsOf } from "./streams.ts";
 
 /** The report of a producer that has sent `items` to each of two consumers. */
 function sensor(readAt: number, items: number, incarnation = "i") {
@@ -20,11 +20,14 @@ function sensor(readAt: number, items: number, incarnation = "i") {
 
 test("a producer and each of its subscriptions have a rate between two reports", () => {
   const [stream] = streamsOf(compareReports([sensor(3_000, 50)], [sensor(1_000, 10)]));
-  const rates = { itemsPerSecond: 20, bytesPerSecond: 200, droppedPerSecond: 0 };
+  const rates = { itemsPerSecond: 20 };
   expect(stream).toMatchObject({
     producers: [{ itemsPerSecond: 20 }],
     subscriptions: [rates, rates],
   });
+  const subscriptions = stream?.subscriptions ?? [];
+  expect(sentPerSecond(subscriptions, "items")).toBe(40);
+  expect(sentPerSecond(subscriptions, "bytes")).toBe(400);
 });
 
 test("there is no rate without an earlier report, from the same report, or across a restart", () => {

@@ -1,6 +1,7 @@
 import type { ConsumedStream, ProducedStream } from "@mosaik/streams/internal";
-import { flowRate } from "./flow-rate.ts";
+import { type Counter, counterOf, flowRate } from "./flow-rate.ts";
 import type { ComparedReport } from "./rates.ts";
+import { totalRate } from "./total-rate.ts";
 
 /** A stream, as its producers and consumers report it. Rates are `undefined` until enough reports have arrived. */
 export interface ObservedStream {
@@ -23,6 +24,7 @@ export interface ObservedProducer extends ProducedStream {
   readonly peer: string;
   /** The rate at which it produces. An item counts once, however many consumers receive it. */
   readonly itemsPerSecond: number | undefined;
+  readonly counter: Counter;
 }
 
 /** A consumer of a stream, as it reports itself. */
@@ -32,6 +34,7 @@ export interface ObservedConsumer extends ConsumedStream {
   readonly id: string;
   /** The rate at which its program takes items, whether it is subscribed or not. */
   readonly readPerSecond: number | undefined;
+  readonly counter: Counter;
 }
 
 type ReportedSubscription = Omit<ProducedStream["consumers"][string], "peer">;
@@ -53,8 +56,7 @@ export interface ObservedSubscription extends ReportedSubscription {
   /** How many items fit into the send queue. */
   readonly waitingMax: number;
   readonly itemsPerSecond: number | undefined;
-  readonly bytesPerSecond: number | undefined;
-  readonly droppedPerSecond: number | undefined;
+  readonly counters: Readonly<Record<"items" | "bytes" | "dropped", Counter>>;
   /** True if it has lost items in the last few seconds. Its rate of losses takes longer to fall to zero. */
   readonly isDropping: boolean;
 }
@@ -92,6 +94,30 @@ export function streamsOf(nodes: readonly NodeWithStreams[]): ObservedStream[] {
     }
   }
   return [...streams.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** The rate at which some subscriptions together are sent items or bytes. */
+export function sentPerSecond(
+  subscriptions: readonly ObservedSubscription[],
+  unit: "items" | "bytes",
+): number | undefined {
+  const rateOf = (name: typeof unit) => totalRate(subscriptions.map((one) => one.counters[name]));
+  const items = rateOf("items");
+  // The many bytes of a lone item tell no rate either.
+  return items === undefined || unit === "items" ? items : rateOf(unit);
+}
+
+/**
+ * The counters of what some consumers read. Their own counts outlast their subscriptions. The producers speak for
+ * consumers that cannot be inspected.
+ */
+export function readCountersOf(
+  consumers: readonly ObservedConsumer[],
+  subscriptions: readonly ObservedSubscription[],
+): Counter[] {
+  return consumers.some(({ readPerSecond }) => readPerSecond !== undefined)
+    ? consumers.map(({ counter }) => counter)
+    : subscriptions.map(({ counters }) => counters.items);
 }
 
 /** The largest number of items that wait at one producer for one consumer or consumer group. */
@@ -154,13 +180,13 @@ function addProducer(
     return then?.incarnation === produced.incarnation ? then : undefined;
   };
   const past = earlier?.streams;
-  const itemsPerSecond = flowRate(produced.sequence, past, (then) => sameIn(then)?.sequence);
-  stream.producers.push({ ...produced, peer, itemsPerSecond });
+  const counter = counterOf(produced.sequence, past, (then) => sameIn(then)?.sequence);
+  stream.producers.push({ ...produced, peer, itemsPerSecond: flowRate(counter), counter });
   for (const [id, { peer: consumer, ...reported }] of Object.entries(produced.consumers)) {
     const isHeldUp = reported.waitingItems > 0;
-    const rateOf = (counter: "items" | "bytes" | "dropped"): number | undefined =>
-      flowRate(reported[counter], past, (then) => sameIn(then)?.consumers[id]?.[counter], isHeldUp);
-    const sentPerSecond = rateOf("items");
+    const count = (name: "items" | "bytes" | "dropped"): Counter =>
+      counterOf(reported[name], past, (then) => sameIn(then)?.consumers[id]?.[name], isHeldUp);
+    const counters = { items: count("items"), bytes: count("bytes"), dropped: count("dropped") };
     const was = past && sameIn(past.value)?.consumers[id];
     const [consumerId, consumed] =
       Object.entries(byPeer.get(consumer)?.streams?.consumed ?? {}).find(
@@ -179,10 +205,8 @@ function addProducer(
         reported,
       ]),
       waitingMax: queueCapacity(produced.lag, reported),
-      itemsPerSecond: sentPerSecond,
-      // The many bytes of a lone item tell no rate either.
-      bytesPerSecond: sentPerSecond === undefined ? undefined : rateOf("bytes"),
-      droppedPerSecond: rateOf("dropped"),
+      itemsPerSecond: flowRate(counters.items),
+      counters,
       isDropping: was !== undefined && reported.dropped > was.dropped,
     });
   }
@@ -198,7 +222,7 @@ function addConsumer(
   consumed: ConsumedStream,
 ): void {
   const isHeldUp = Object.values(consumed.refusals).includes("too-slow");
-  const readPerSecond = flowRate(
+  const counter = counterOf(
     consumed.taken,
     earlier?.streams,
     (past) => {
@@ -208,7 +232,13 @@ function addConsumer(
     },
     isHeldUp,
   );
-  stream.consumers.push({ ...consumed, peer, id: consumerId, readPerSecond });
+  stream.consumers.push({
+    ...consumed,
+    peer,
+    id: consumerId,
+    readPerSecond: flowRate(counter),
+    counter,
+  });
   for (const [producer, reason] of Object.entries(consumed.refusals)) {
     stream.refusals.push({ producer, consumer: peer, consumerId, reason, by: "consumer" });
   }

@@ -2,9 +2,9 @@ import { StreamIncompatible } from "@mosaik/streams/internal";
 import { explainNoSubscription } from "../../connectivity.ts";
 import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
 import type { ObservedNode } from "../../snapshot/observed-node.ts";
-import { sumOf } from "../../snapshot/rates.ts";
 import { lossesOf, skipsItems } from "../../snapshot/stream-losses.ts";
 import type { ObservedStream, ObservedSubscription } from "../../snapshot/streams.ts";
+import { totalRate } from "../../snapshot/total-rate.ts";
 import { countOf, listOf } from "../format.ts";
 import { type FoundProblem, found, symptom } from "../problem.ts";
 import { formatPace } from "./stream-losses.ts";
@@ -197,7 +197,7 @@ function slowSums(stream: ObservedStream): ConsumerSum[] {
       waiting: subscriptions.reduce((sum, { waitingItems }) => sum + waitingItems, 0),
       room: subscriptions.reduce((sum, { waitingMax }) => sum + waitingMax, 0),
       lost: own.reduce((sum, { lost }) => sum + lost.total, 0),
-      read: sumOf(subscriptions.map(({ itemsPerSecond }) => itemsPerSecond)),
+      read: totalRate(subscriptions.map(({ counters }) => counters.items)),
       pace: formatPace(stream, own),
     };
   });
