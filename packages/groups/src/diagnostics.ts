@@ -309,6 +309,9 @@ export function describeGroups(
     const transferee =
       to === undefined ? member.succession.candidates[0]?.id : findTransferee(member, to);
     if (transferee === undefined) throw new Error("no other voter can lead");
+    // The health checks must not take the next term for a sign of an unstable group. They do count the transfers of
+    // the program, because a leader also hands over when its function of `lead` fails.
+    diagnostics.emit("group.hand-over", { group, term: member.status.value.term, to: transferee });
     member.transfer(transferee);
     return { to: transferee };
   });

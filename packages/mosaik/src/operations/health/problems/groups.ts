@@ -387,17 +387,21 @@ function withoutQuorum(snapshot: NetworkSnapshot, groups: GroupsWithSamePeers): 
   });
 }
 
+/** Counts the recent changes of a group's leader, except those that an operator or the planner has asked for. */
 function changesOf(
   { at, events }: NetworkSnapshot,
   { id }: ObservedGroup,
 ): { readonly count: number; readonly since: number } {
   const its = events.filter(({ facts: { group } }) => group === id);
-  const planned = its
-    .filter(({ name }) => name === "data.hand-over")
-    .map(({ facts: { term } }) => Number(term) + 1);
-  const changes = its.filter(({ name, at: changedAt, facts: { term } }) => {
-    const isRecent = name === "group.leader-changed" && changedAt > at - minuteMs;
-    return isRecent && !planned.includes(Number(term));
+  const requests = its.filter(
+    ({ name }) => name === "group.hand-over" || name === "data.hand-over",
+  );
+  const changes = its.filter(({ name, at: changedAt, facts: { term, leader } }) => {
+    if (name !== "group.leader-changed" || changedAt <= at - minuteMs) return false;
+    // If another member has won, the transfer has failed. The planner does not say whom it has chosen.
+    return !requests.some(
+      ({ facts: { term: askedIn, to = leader } }) => Number(askedIn) + 1 === term && to === leader,
+    );
   });
   const terms = new Set(changes.map(({ facts: { term } }) => term));
   return { count: terms.size, since: Math.min(at, ...changes.map((event) => event.at)) };
@@ -411,7 +415,8 @@ function unstable(snapshot: NetworkSnapshot, groups: GroupsWithSamePeers): Found
     ...about("leaders", first, "warning"),
     title: `${namesOf(groups)} ${isOne ? "keeps changing its leader" : "keep changing their leaders"}`,
     evidence: `${count} changes in the last minute; writes wait during each election`,
-    remedy: "look for an overloaded machine, a slow disk or a bad connection among the members",
+    remedy:
+      "look for an overloaded machine, a slow disk or a bad connection among the members, and in their logs for a function of lead() that fails",
     since,
   });
 }
