@@ -80,6 +80,7 @@ interface ProblemHistory {
 
 /** A problem with the times of the first and the last assessment that found it. */
 export interface SeenProblem extends FoundProblem {
+  /** The start of its grace period. It is earlier than the first assessment if the nodes remember the cause. */
   readonly firstAt: number;
   readonly lastAt: number;
 }
@@ -224,14 +225,17 @@ function remember(
 ): ProblemHistory {
   const { at } = snapshot;
   const from = before.from === 0 ? at : before.from;
+  const isSettling = at - from <= settlingMs;
   const known = new Map([...before.outOfSight, ...before.seen].map((one) => [one.id, one]));
   const current = findProblems(snapshot).map((one): SeenProblem => {
     const earlier = known.get(one.id);
     known.delete(one.id);
     const starts = [one.since, earlier?.since].filter((time) => time !== undefined);
-    if (starts.length === 0 && earlier === undefined && at - from > settlingMs) starts.push(at);
+    if (starts.length === 0 && earlier === undefined && !isSettling) starts.push(at);
     const since = starts.length === 0 ? undefined : Math.min(...starts);
-    return { ...one, since, firstAt: earlier?.firstAt ?? at, lastAt: at };
+    // A new reader, such as a page that was reloaded, must not begin a grace period again that has long passed.
+    const causedAt = isSettling ? disappearanceOf(one.causedBy, snapshot) : undefined;
+    return { ...one, since, firstAt: Math.min(earlier?.firstAt ?? at, causedAt ?? at), lastAt: at };
   });
   const isLost = lostReader(snapshot) !== undefined;
   const outOfSight = isLost ? [...known.values()].filter(isCurrent).filter(hasLasted) : [];
@@ -252,6 +256,12 @@ function remember(
     past: past.slice(0, pastMax),
     groups: rememberGroups(snapshot, before.groups),
   };
+}
+
+/** When the last of some peers disappeared, or `undefined` unless all of them have. */
+function disappearanceOf(peers: readonly string[], { gone }: NetworkSnapshot): number | undefined {
+  const times = gone.flatMap(({ peer, at }) => (peers.includes(peer) ? [at] : []));
+  return times.length > 0 && times.length === peers.length ? Math.max(...times) : undefined;
 }
 
 function rolesOf({ nodes, gone }: NetworkSnapshot): RoleHealth[] {

@@ -79,6 +79,21 @@ test("the only data node's disappearance and its waiting clients are one problem
   ]);
 });
 
+test("a new reader counts the grace period from the data node's disappearance", () => {
+  /** The states that a reader shows in its first seconds, if the node disappeared some time before it began. */
+  const statesAfter = (goneForMs: number) => {
+    const gone = { "db-1": { tags: ["name=db-1"], offers, at: 1_000_000 - goneForMs } };
+    const nodes = [{ ...waiting, disappeared: gone }];
+    let health = assessNetwork({ at: 1_000_000, nodes });
+    return [500, 2_500, 6_000].map((ms) => {
+      health = assessNetwork({ at: 1_000_000 + ms, nodes }, health);
+      return health.state;
+    });
+  };
+  expect(statesAfter(60_000)).toEqual(["failing", "failing", "failing"]);
+  expect(statesAfter(3_000)).toEqual(["healthy", "failing", "failing"]);
+});
+
 test("data in memory is in the summary, and is a problem only beside data on disk", () => {
   const inMemory = dataNode("db-1", { durable: false });
   expect(assess(inMemory)).toMatchObject({
