@@ -160,6 +160,9 @@ importers:
         specifier: 1.5.0
         version: 1.5.0(typescript@6.0.3)
     devDependencies:
+      '@hono/node-server':
+        specifier: 2.1.13
+        version: 2.1.13(hono@5.0.3)
       '@types/d3-selection':
         specifier: 3.0.14
         version: 3.0.14
@@ -172,6 +175,12 @@ importers:
       express:
         specifier: 5.3.0
         version: 5.3.0(supports-color@11.0.0)
+      fastify:
+        specifier: 5.12.10
+        version: 5.12.10
+      hono:
+        specifier: 5.0.3
+        version: 5.0.3
       vite:
         specifier: 8.3.8
         version: 8.3.8(@types/node@24.10.1)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1)

@@ -2,7 +2,7 @@ import { isMosaikError, superjsonCodec } from "@mosaik/primitives";
 import { backoffMs, encodeUtf8, sleep } from "@mosaik/primitives/internal";
 import { systemClock, systemRandom } from "@mosaik/primitives/system";
 import type { FeedMessage, FeedRequest } from "../../../../packages/cli/src/inspector/wire.ts";
-import { failureOf, post } from "./server.ts";
+import { failureOf, lastRefusal, post } from "./server.ts";
 
 /** The delays between attempts to reach the server. */
 const reconnect = { firstMs: 250, longestMs: 3_000 };
@@ -48,7 +48,7 @@ export async function followFeed(listener: FeedListener): Promise<never> {
     failures = trouble === undefined ? 0 : failures + 1;
     if (trouble === undefined) continue;
     // One broken connection is no news, because the next request may well reach another instance.
-    if (failures > 1) listener.lose(trouble);
+    if (failures > 1 || trouble.isRefusal) listener.lose(trouble);
     await sleep(systemClock, backoffMs(reconnect, failures, systemRandom));
   }
 }
@@ -68,6 +68,11 @@ async function readFeed(listener: FeedListener): Promise<Trouble | undefined> {
     stop.abort();
   };
   document.addEventListener("visibilitychange", leave, { signal });
+  // The server asks who the user is only when a feed begins, so a call learns of a logout sooner.
+  const earlierRefusal = lastRefusal.peek();
+  const unsubscribe = lastRefusal.subscribe((refusal) => {
+    if (refusal !== earlierRefusal) stop.abort(refusal);
+  });
   try {
     const response = await post("feed", listener.known(), signal);
     if (!response.ok || response.body === null) throw await failureOf(response, "UNAVAILABLE");
@@ -88,12 +93,14 @@ async function readFeed(listener: FeedListener): Promise<Trouble | undefined> {
       }
     }
     return hasHeard ? undefined : noAnswer; // It may have been a login page, which must not be asked for in a loop.
-  } catch (error) {
+  } catch (thrown) {
     if (wasHidden) return undefined;
+    const error: unknown = signal.aborted ? signal.reason : thrown;
     if (!isMosaikError(error) || error.code === "UNAVAILABLE") return noAnswer;
     return { advice: error.message, isRefusal: error.code === "NOT_ALLOWED" };
   } finally {
     clearInterval(watchdog);
+    unsubscribe();
     stop.abort();
   }
 }

@@ -20,6 +20,9 @@ export const userMayChange = signal(true);
 /** The number of changes that this page has finished. Whatever is being shown is read again when it grows. */
 export const changesMade = signal(0);
 
+/** The error of the last call at which the server did not let this user in at all, as after a logout. */
+export const lastRefusal = signal<MosaikError | undefined>(undefined);
+
 /**
  * Calls a reading procedure of the server once. A component uses `useRead` instead.
  *
@@ -68,7 +71,10 @@ async function call(
   });
   const answer = await answerOf(response);
   if (answer?.ok === true) return answer.value;
-  throw errorOf(answer, response, codeIfLost);
+  const error = errorOf(answer, response, codeIfLost);
+  // A user who lacks only the right to this one call is still signed in.
+  if (error.code === "NOT_ALLOWED" && (answer?.isStranger ?? true)) lastRefusal.value = error;
+  throw error;
 }
 
 /** Sends a request to the server. Its address is relative to the page, which may be mounted anywhere. */

@@ -118,7 +118,8 @@ export class InspectorHandler {
       const { code, message } = this.#explain(error, request);
       // The other errors are outcomes of a procedure, which a load balancer must not hold against this instance.
       const status = statuses[code] ?? 422;
-      return isCall ? respondWith(status, { ok: false, code, message }) : respond(status, message);
+      if (!isCall) return respond(status, message);
+      return respondWith(status, { ok: false, code, message, isStranger: visitor === undefined });
     }
   }
 

@@ -7,7 +7,13 @@ import type { Delta } from "@mosaik/transport/internal";
 /** The answer to the call of a procedure, and to any request that is refused. */
 export type CallAnswer =
   | { readonly ok: true; readonly value: unknown }
-  | { readonly ok: false; readonly code: ErrorCode; readonly message: string };
+  | {
+      readonly ok: false;
+      readonly code: ErrorCode;
+      readonly message: string;
+      /** True if the user may not enter at all. */
+      readonly isStranger: boolean;
+    };
 
 /** The state of the inspection of a peer. A peer has none until the first attempt has ended. */
 export type Access =
