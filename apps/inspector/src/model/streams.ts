@@ -1,6 +1,6 @@
 import { lossesOf, type ObservedProducer, type ObservedStream } from "mosaik/internal";
 
-/** Consumers that share a stream, as its producers report them. */
+/** Consumers that share a stream, as its producers report them, or else as they report themselves. */
 export interface ConsumerGroup {
   readonly name: string;
   /** The unacknowledged items of the members on each node, by peer. */
@@ -12,8 +12,8 @@ export interface ConsumerGroup {
   readonly unfinishedAgeMs: number | undefined;
   /** Items that it will never handle. */
   readonly lost: number;
-  /** Items that its workers have set aside. */
-  readonly deadLetters: number;
+  /** Items that its workers have set aside. Only producers count them, so it is `undefined` without one. */
+  readonly deadLetters: number | undefined;
   /** The number of producers that require it. */
   readonly requiredBy: number;
 }
@@ -23,20 +23,21 @@ export function consumerGroupsOf(
   stream: Pick<ObservedStream, "producers" | "consumers" | "subscriptions">,
 ): ConsumerGroup[] {
   const losses = lossesOf(stream).groups;
+  const emptyGroup = (name: string): ConsumerGroup => ({
+    name,
+    members: new Map(),
+    waitingItems: 0,
+    waitingBytes: 0,
+    unfinishedAgeMs: undefined,
+    lost: losses.get(name)?.total ?? 0,
+    deadLetters: undefined,
+    requiredBy: 0,
+  });
   const found = new Map<string, ConsumerGroup>();
   for (const { groups = [] } of stream.producers) {
     for (const group of groups) {
       const { name, members, waitingItems, waitingBytes, deadLetters = 0, required } = group;
-      const known = found.get(name) ?? {
-        name,
-        members: new Map(),
-        waitingItems: 0,
-        waitingBytes: 0,
-        unfinishedAgeMs: undefined,
-        lost: 0,
-        deadLetters: 0,
-        requiredBy: 0,
-      };
+      const known = found.get(name) ?? emptyGroup(name);
       const sums = new Map(known.members);
       for (const [peer, items] of Object.entries(members)) {
         sums.set(peer, (sums.get(peer) ?? 0) + items);
@@ -50,11 +51,19 @@ export function consumerGroupsOf(
         waitingItems: known.waitingItems + waitingItems,
         waitingBytes: known.waitingBytes + waitingBytes,
         unfinishedAgeMs: agesMs.length === 0 ? undefined : Math.max(...agesMs),
-        lost: losses.get(name)?.total ?? 0,
-        deadLetters: known.deadLetters + deadLetters,
+        lost: known.lost,
+        deadLetters: (known.deadLetters ?? 0) + deadLetters,
         requiredBy: known.requiredBy + Number(required),
       });
     }
+  }
+  // The workers of a group outlast its producers, and remember what it has lost.
+  for (const [name, workers] of Map.groupBy(stream.consumers, ({ group }) => group)) {
+    if (name === undefined || found.has(name)) continue;
+    found.set(name, {
+      ...emptyGroup(name),
+      members: new Map(workers.map(({ peer }) => [peer, 0])),
+    });
   }
   return [...found.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
