@@ -1,5 +1,5 @@
 import { createOutbox } from "@mosaik/adapters/postgres";
-import { CatalogSection } from "@mosaik/discovery/internal";
+import { CatalogSection, DisappearedSection } from "@mosaik/discovery/internal";
 import { toolTag } from "@mosaik/primitives/internal";
 import {
   createGroupKey,
@@ -54,29 +54,37 @@ test("status is one line and an exit code, before and after a member was killed"
   );
 });
 
-test("a dismissal outlasts a tool that also remembers the peer", async () => {
+test("a dismissal outlasts any node that remembers the peer", async () => {
   const local = { network: "porch", listen: ["127.0.0.1:0"], mdns: false, authorities };
   await using tool = await createNode({ ...local, tags: [toolTag] });
   const seed = tool.addresses[0] ?? "";
   await using node = await createNode({ ...local, seeds: [seed] });
+  await using second = await createNode({ ...local, seeds: [seed] });
   const other = startMember({ network: local.network, seed, key: createGroupKey() });
   onTestFinished(() => void other.kill("SIGKILL"));
-  const bothKnow = (count: number) =>
+  const allKnow = (count: number) =>
     vi.waitUntil(
-      () => [tool, node].every(({ discovery }) => discovery.catalog.value.peers.size === count),
+      () =>
+        [tool, node, second].every(({ discovery }) => discovery.catalog.value.peers.size === count),
       { timeout: 60_000 },
     );
-  await bothKnow(2);
+  await allKnow(3);
   const [lost = ""] = [...node.discovery.catalog.value.peers.keys()].filter(
-    (peer) => peer !== tool.peer,
+    (peer) => peer !== tool.peer && peer !== second.peer,
   );
   other.kill("SIGKILL");
-  await bothKnow(1);
+  await allKnow(2);
 
   const joinAt = (address = "") => ["--network", local.network, "--seed", address];
   const dismiss = ["peers", "dismiss", lost, "--yes", ...asAuthority, ...joinAt(seed)];
   expect(await invoke(dismiss)).toMatchObject({ exitCode: 0 });
-  await tool.close();
+  for (const { diagnostics, peer } of [node, second]) {
+    await using own = await diagnostics.inspect(peer);
+    await expect
+      .poll(() => own.read(DisappearedSection))
+      .toMatchObject({ [lost]: { dismissed: true } });
+  }
+  await Promise.all([tool.close(), second.close()]);
   const { out } = await invoke(["status", "--json", ...joinAt(node.addresses[0])]);
   expect(JSON.parse(out)).toMatchObject({ problems: [] });
 });

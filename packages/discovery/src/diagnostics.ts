@@ -114,8 +114,8 @@ export const DisappearedSection = defineSection("catalog.disappeared", {
 
 /**
  * Declares that a peer that has disappeared is gone for good, so that it no longer counts as a
- * problem. It is enough to tell one node that remembers the peer. If the peer returns and
- * disappears again, it is reported again.
+ * problem. Tell every node, because a node keeps the dismissal only until it restarts. If the peer
+ * returns and disappears again, it is reported again.
  */
 export const DismissAction = defineAction("catalog.dismiss", {
   version: 1,

@@ -8,6 +8,7 @@
 export { type JobSignal, signalsOf } from "@mosaik/store/internal";
 export { commandVerdict, driftMs, rateHistoryMs, rateSpanMs } from "./operations/config.ts";
 export { type DataAccess, dataAccessOf } from "./operations/data-access.ts";
+export { adoptDismissals } from "./operations/dismissals.ts";
 export {
   catchUpShare,
   countOf,
@@ -58,6 +59,7 @@ export type { NetworkState, ObservedEvent } from "./operations/snapshot/network-
 export {
   accessAfter,
   clockAheadMs,
+  isBeforeStart,
   type ObservedNode,
 } from "./operations/snapshot/observed-node.ts";
 export {

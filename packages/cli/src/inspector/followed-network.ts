@@ -1,9 +1,10 @@
+import { DisappearedSection } from "@mosaik/discovery/internal";
 import { isMosaikError, type Logger, type PeerId } from "@mosaik/primitives";
-import { backoffMs } from "@mosaik/primitives/internal";
+import { backoffMs, validate } from "@mosaik/primitives/internal";
 import { systemClock, systemRandom } from "@mosaik/primitives/system";
 import type { DiagnosticsClient } from "@mosaik/transport";
 import type { Plain } from "@mosaik/transport/internal";
-import { isInspectable, PeerWatcher } from "mosaik/internal";
+import { adoptDismissals, isInspectable, PeerWatcher } from "mosaik/internal";
 import * as v from "valibot";
 import { messageOf } from "../errors.ts";
 import { followed, inspectorLimits } from "./config.ts";
@@ -136,10 +137,12 @@ export class FollowedNetwork {
         // The page validates the values. Unparsed, they share their unchanged parts, which makes comparing them cheap.
         const unparsed = { ...section, value: v.custom<Plain>(() => true) };
         try {
-          for await (const value of client.follow(unparsed, options))
+          for await (const value of client.follow(unparsed, options)) {
             this.peers
               .get(client.peer)
               ?.sections.set(section.name, { at: systemClock.now(), value });
+            if (section.name === DisappearedSection.name) this.#adoptDismissals(client.peer);
+          }
         } catch (error) {
           if (client.sections.has(section.name) || client.closed) throw error;
           this.#showOpen(client);
@@ -147,6 +150,21 @@ export class FollowedNetwork {
       }),
     );
     signal.throwIfAborted();
+  }
+
+  /** Copies dismissals to the server's own node, after a peer has reported who has disappeared. */
+  #adoptDismissals(reporter: PeerId): void {
+    const { peer: me } = this.#node;
+    const client = this.#watcher.clientOf(me);
+    if (client === undefined) return;
+    const witness = (peer: string) => {
+      const { value } = this.peers.get(peer)?.sections.get(DisappearedSection.name) ?? {};
+      const checked = validate(DisappearedSection.value, value);
+      return { disappeared: checked.ok ? checked.value : undefined };
+    };
+    const others = reporter === me ? [...this.peers.keys()] : [reporter];
+    // If the connection has failed, the first report on the next one leads here again.
+    adoptDismissals(client, witness(me), others.map(witness), this.#closed.signal).catch(() => {});
   }
 
   /** Records what a peer offers now. One that is shutting down, or is no longer trusted, has fewer sections than before. */

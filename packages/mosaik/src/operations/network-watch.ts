@@ -11,6 +11,7 @@ import {
 } from "@mosaik/primitives/internal";
 import type { DiagnosticsClient } from "@mosaik/transport";
 import { networkWatchLimits } from "./config.ts";
+import { adoptDismissals } from "./dismissals.ts";
 import { resolveDoubts } from "./doubts.ts";
 import { isKeyspace } from "./health/problems/groups.ts";
 import { StopCheck, unknownNodeReason } from "./health/stop-check.ts";
@@ -321,6 +322,8 @@ export class NetworkWatch implements Disposable {
   async #read(client: DiagnosticsClient, signal: AbortSignal): Promise<void> {
     using deadline = answerDeadline(this.#clock, networkWatchLimits.answerMs, signal);
     const report = await readBriefReport(client, deadline.signal);
+    if (client.peer === this.#node.peer)
+      await adoptDismissals(client, report, this.reports, deadline.signal);
     signal.throwIfAborted();
     const { report: last, window } = this.#watched.get(client.peer) ?? {};
     const earlier = window ?? (last?.readAt && { before: last, next: last });

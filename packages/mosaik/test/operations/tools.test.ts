@@ -1,6 +1,7 @@
 /** @module-tag slow */
 
 import { discovery } from "@mosaik/discovery";
+import { DismissAction } from "@mosaik/discovery/internal";
 import { toolTag } from "@mosaik/primitives/internal";
 import { defineStream, streams } from "@mosaik/streams";
 import { diagnostics } from "@mosaik/transport";
@@ -63,6 +64,25 @@ test.each(["worker", "inspector", "cli"])(
     expect(problems).not.toEqual([]);
   },
 );
+
+test("a tool that keeps watching remembers a dismissal after the node that was told has left", async () => {
+  const network = new SimulatedNetwork();
+  await network.run(async () => {
+    const told = await network.start(services());
+    const lost = await network.start(services());
+    using watch = watchNetwork(await network.start(services(), { tags: [toolTag] }));
+    await watch.settle();
+    network.kill(lost);
+    await network.sleep(60_000);
+    expect(watch.assess().missing).toMatchObject([{ peer: lost.peer }]);
+    const own = await told.diagnostics.inspect(told.peer);
+    await own.act(DismissAction, { peer: lost.peer });
+    await network.sleep(5_000);
+    await told.close();
+    await network.sleep(30_000);
+    expect(watch.assess().missing).toEqual([]);
+  });
+});
 
 test("a tool that is refused makes an event", async () => {
   const network = new SimulatedNetwork();

@@ -1,14 +1,14 @@
 import { DismissAction } from "@mosaik/discovery/internal";
-import { isTool } from "@mosaik/primitives/internal";
+import { listOf } from "mosaik/internal";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
-import { inspectToWrite, trustedFirst } from "../../network/inspect.ts";
+import { inspectablePeers, inspectNodes, notAnOperator, readKeyOf } from "../../network/inspect.ts";
 import { withNode } from "../../network/join.ts";
 import { findPeer, refuseShortId } from "../../network/names.ts";
 import { confirm } from "../../output/confirm.ts";
 import { peerLabel } from "../../output/peer-label.ts";
-import { Printer } from "../../output/printer.ts";
+import { notice, Printer } from "../../output/printer.ts";
 
 /** Declares that a peer which disappeared is gone for good. */
 export async function dismissPeer(
@@ -29,16 +29,31 @@ export async function dismissPeer(
       });
     }
     await confirm(environment, options, `is ${name} gone for good?`);
-    // Only the node that is told keeps the dismissal, so that node must not be a tool, which will leave.
-    const staying = [...peers.values()].filter(({ tags }) => !isTool(tags)).map((one) => one.peer);
-    for (const other of trustedFirst(session.node, staying)) {
-      await using client = await inspectToWrite(environment, options, session, other);
-      const { dismissed } = await client.act(DismissAction, { peer }, { signal: session.deadline });
-      if (!dismissed) continue; // it joined later
-      return printer.one({ peer, name }, () => [
-        [{ text: `${name} is no longer reported as a problem` }],
-      ]);
+    // A node keeps a dismissal only until it restarts, so every node that still remembers the peer needs it.
+    const results = await inspectNodes<boolean>(
+      session.node,
+      inspectablePeers(session.node),
+      {
+        readKey: await readKeyOf(environment, options),
+        signal: session.deadline,
+        clock: session.clock,
+        isNeeded: (_, answers) => !answers.includes(true),
+      },
+      async (client, signal) => {
+        if (!client.mayAct) throw notAnOperator(options, `the node ${peerLabel(client.peer)}`);
+        return (await client.act(DismissAction, { peer }, { signal })).dismissed;
+      },
+    );
+    const failed = [...results].flatMap(([other, one]) => (one.ok ? [] : { other, ...one }));
+    if (![...results.values()].some((one) => one.ok && one.value)) {
+      if (failed[0] !== undefined) throw failed[0].error;
+      throw new CliError("NOT_FOUND", `no node remembers ${name}`, { hint: "mosaik peers ls" });
     }
-    throw new CliError("NOT_FOUND", `no node remembers ${name}`, { hint: "mosaik peers ls" });
+    if (failed.length > 0) {
+      const untold = listOf(failed.map(({ other }) => peerLabel(other)).sort());
+      const warning = `warning: ${untold} could not be told, so ${name} may be reported again when the other nodes have restarted`;
+      notice(environment, options, warning);
+    }
+    printer.one({ peer, name }, () => [[{ text: `${name} is no longer reported as a problem` }]]);
   });
 }

@@ -8,11 +8,15 @@ import type { DiagnosticsClient } from "@mosaik/transport";
 import { LogNamespacesAction, LogsSection } from "@mosaik/transport/internal";
 import { inspectPeer } from "mosaik/internal";
 import * as v from "valibot";
+import { inspectablePeers } from "../../network/inspect.ts";
 import { defineMutation, defineQuery, type ProcedureContext } from "../procedure.ts";
 import { showValue } from "../show-value.ts";
 
 /** The most characters of the answer of a query that the page shows. */
 const answerLengthMax = 100_000;
+
+/** How long a dismissal waits for the other nodes, in milliseconds. One that is frozen must not fail the call. */
+const passOnMs = 10_000;
 
 /** The page validates values and the inspected node validates queries, so the server passes on both as they are. */
 const anything = v.unknown();
@@ -90,12 +94,22 @@ export const nodeProcedures = {
   ),
   "node.act": defineMutation(
     v.object({ ...target, name: v.picklist(actions.map(nameOf)), input: v.optional(anything) }),
-    ({ peer, name, version, input }, context) => {
+    async ({ peer, name, version, input }, context) => {
       const action = { name, version, input: anything, output: anything };
-      const { signal } = context;
-      return withInspection(withoutReadOnly(context), peer, (client) =>
-        client.act(action, input, { signal }),
-      );
+      const actOn = (target: PeerId, signal: AbortSignal) =>
+        withInspection(withoutReadOnly({ ...context, signal }), target, (client) =>
+          client.act(action, input, { signal }),
+        );
+      const output = await actOn(peer, context.signal);
+      // A node keeps a dismissal only until it restarts, so every node that still remembers the peer needs it.
+      if (name === DismissAction.name) {
+        const signal = AbortSignal.any([context.signal, AbortSignal.timeout(passOnMs)]);
+        const all = [context.node.peer, ...inspectablePeers(context.node)];
+        await Promise.allSettled(
+          all.filter((one) => one !== peer).map((one) => actOn(one, signal)),
+        );
+      }
+      return output;
     },
     "none",
   ),
