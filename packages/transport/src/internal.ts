@@ -69,7 +69,7 @@ export { transportMetrics } from "./metrics.ts";
 export { checkNetworkName, composeWiredNode } from "./node.ts";
 export { PeerNames } from "./peer-names.ts";
 export { FilesRemoved, PeerUnreachable, RuleLacksUntil } from "./problems.ts";
-export { relayOf } from "./relay-address.ts";
+export { peerOfAddress, relayOf } from "./relay-address.ts";
 export { libp2pKeyHead, parseSecretKey } from "./secret-key.ts";
 export { checkSecrets, looksLikeSecret } from "./secrets.ts";
 export type { Coordinates } from "./service.ts";

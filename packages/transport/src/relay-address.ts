@@ -5,7 +5,15 @@ const base58Digits = "123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz
 
 /** Returns the relay that an address leads through, or `undefined` if it names no relay. */
 export function relayOf(address: string): PeerId | undefined {
-  const [, id] = /\/p2p\/(12D3KooW[1-9A-HJ-NP-Za-km-z]{44})\/p2p-circuit/.exec(address) ?? [];
+  return decodeId(/\/p2p\/(12D3KooW[1-9A-HJ-NP-Za-km-z]{44})\/p2p-circuit/.exec(address)?.[1]);
+}
+
+/** Returns the peer that an address leads to, or `undefined` if it names no peer. */
+export function peerOfAddress(address: string): PeerId | undefined {
+  return decodeId(/\/p2p\/(12D3KooW[1-9A-HJ-NP-Za-km-z]{44})$/.exec(address)?.[1]);
+}
+
+function decodeId(id: string | undefined): PeerId | undefined {
   if (id === undefined) return undefined;
   let number = 0n;
   for (const digit of id) number = number * 58n + BigInt(base58Digits.indexOf(digit));

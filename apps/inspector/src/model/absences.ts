@@ -1,13 +1,14 @@
 // Many nodes report many things when one node comes or goes. This file finds the reports that say nothing new.
-import { formatAddress } from "@mosaik/transport/internal";
+import { type AddressOwners, ownersOf, peerOfTarget } from "./dials.ts";
 import type { NodeEvent } from "./fact.ts";
+import { peerIn } from "./identity.ts";
 import type { Snapshot } from "./snapshot.ts";
 
 /** The time from a peer's departure to its return. */
 export interface Absence {
   /** The first report of the departure. */
   readonly departure: NodeEvent;
-  /** When the peer last joined before it, and when it joined again, ms. */
+  /** When the run that has departed joined, and when it joined again, ms. */
   readonly joinedAt: number;
   returnedAt: number;
 }
@@ -16,12 +17,13 @@ export interface Absence {
 const findingMs = 10_000;
 /** How long before its departure is reported a node may have failed, ms. */
 const noticeMs = 60_000;
+/** How long after a node's return others may still report the failure of a dial that they began before it, ms. */
+const lateDialMs = 5_000;
 
 /** The fact that names the other node, for the events that follow when that node is gone. */
 const otherNodes: ReadonlyMap<string, string> = new Map([
   ["peer.departed", "peer"],
   ["connection.closed", "peer"],
-  ["dial.failed", "target"],
   ["stream.disconnected", "producer"],
   ["stream.returned", "consumer"],
   ["function.circuit-open", "handler"],
@@ -33,6 +35,7 @@ export class Absences {
   readonly #absences = new Map<string, Absence[]>();
   readonly #joinedAt = new Map<string, number>();
   readonly #findings = new Set<NodeEvent>();
+  readonly #owners = new Map<string, AddressOwners>();
 
   /** @param events - oldest first. */
   constructor(events: readonly NodeEvent[], snapshot: Snapshot) {
@@ -61,15 +64,39 @@ export class Absences {
   }
 
   /** The absence that an event reports, or that has caused it. */
-  behind({ name, facts, at }: NodeEvent): Absence | undefined {
+  behind(event: NodeEvent): Absence | undefined {
+    const { name, facts, at } = event;
+    if (name === "dial.failed") return this.#absenceAt(this.dialledBy(event), at, lateDialMs);
     const other = facts[otherNodes.get(name) ?? ""];
-    if (typeof other !== "string") return undefined;
-    const peer = /[0-9a-f]{64}/.exec(other)?.[0] ?? this.#absentOwnerOf(other, at);
+    return typeof other === "string" ? this.#absenceAt(peerOfTarget(other), at, 0) : undefined;
+  }
+
+  /** The peer that a failed dial was meant for, or `undefined` if nothing but the address is known. */
+  dialledBy({ facts, at }: NodeEvent): string | undefined {
+    const target = String(facts["target"]);
+    const named = peerOfTarget(target);
+    if (named !== undefined) {
+      const isKnown = this.#absences.has(named) || peerIn(this.#snapshot, named) !== undefined;
+      return isKnown || target.includes(named) ? named : undefined;
+    }
+    const owners = this.#owners.get(target) ?? ownersOf(target, this.#snapshot);
+    this.#owners.set(target, owners);
+    const isTaken = owners.running.some(
+      (id) => (this.#joinedAt.get(id) ?? Number.NEGATIVE_INFINITY) + lateDialMs <= at,
+    );
+    const former = isTaken ? [] : owners.former;
+    // A running peer is named only if it was absent then, because it may have inherited the port.
+    const absent = [...owners.running, ...former].find((id) => this.#absenceAt(id, at, lateDialMs));
+    return absent ?? former[0];
+  }
+
+  /** The absence of a peer at a time. It counts until `lateMs` after the return. */
+  #absenceAt(peer: string | undefined, at: number, lateMs: number): Absence | undefined {
     return this.#absences
       .get(peer ?? "")
-      ?.find(
+      ?.findLast(
         ({ departure, joinedAt, returnedAt }) =>
-          at >= Math.max(joinedAt, departure.at - noticeMs) && at < returnedAt,
+          at >= Math.max(joinedAt, departure.at - noticeMs) && at < returnedAt + lateMs,
       );
   }
 
@@ -82,21 +109,11 @@ export class Absences {
   }
 
   #joined(peer: string, at: number): void {
-    this.#joinedAt.set(peer, at);
     const last = this.#absences.get(peer)?.at(-1);
-    if (last !== undefined) last.returnedAt = Math.min(last.returnedAt, at);
-  }
-
-  /** The departed peer that had an address, unless a running peer had taken it over by that time. */
-  #absentOwnerOf(target: string, at: number): string | undefined {
-    const heirs = [...this.#snapshot.peers.values()].filter(({ entry }) =>
-      isAmong(target, entry?.addresses),
-    );
-    // A node that has restarted with its key is its own heir, and its absence says when it was gone.
-    const returned = heirs.find(({ id }) => this.#absences.has(id));
-    if (returned !== undefined) return returned.id;
-    const isTaken = heirs.some(({ id }) => (this.#joinedAt.get(id) ?? at) <= at);
-    return isTaken ? undefined : formerOwnerOf(target, this.#snapshot);
+    const isAbsent = last?.returnedAt === Number.POSITIVE_INFINITY;
+    if (isAbsent) last.returnedAt = at;
+    // Only the first report counts. A slow node may find a peer after it has already failed.
+    if (isAbsent || !this.#joinedAt.has(peer)) this.#joinedAt.set(peer, at);
   }
 }
 
@@ -104,14 +121,4 @@ export class Absences {
 function isYounger(starts: ReadonlySet<number> | undefined, { at, startedAt }: NodeEvent): boolean {
   if (starts === undefined) return Math.abs(at - startedAt) > findingMs;
   return [...starts].some((start) => start >= startedAt && start - at < findingMs);
-}
-
-/** The departed peer that had an address. A running peer is never named, because it may have inherited the port. */
-export function formerOwnerOf(target: string, { departed }: Snapshot): string | undefined {
-  return departed.findLast(({ entry }) => isAmong(target, entry?.addresses))?.id;
-}
-
-/** True if a dial went to one of the addresses. A seed is reported as the user wrote it, such as `10.0.0.2:4180`. */
-function isAmong(target: string, addresses: readonly string[] = []): boolean {
-  return addresses.map(formatAddress).includes(formatAddress(target));
 }

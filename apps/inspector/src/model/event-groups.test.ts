@@ -1,4 +1,6 @@
+import { DisappearedSection } from "@mosaik/discovery/internal";
 import { toolTag } from "@mosaik/primitives/internal";
+import { DialsSection } from "@mosaik/transport/internal";
 import { describe, expect, it } from "vitest";
 import {
   describeEvent,
@@ -6,8 +8,9 @@ import {
   groupEvents,
   hidesOwnEvents,
   isOwnEvent,
+  showsText,
 } from "./event-groups.ts";
-import type { NodeEvent } from "./fact.ts";
+import type { Fact, NodeEvent } from "./fact.ts";
 import { applyFacts, emptySnapshot } from "./snapshot.ts";
 
 const [a, b, c] = ["a".repeat(64), "b".repeat(64), "c".repeat(64)];
@@ -61,9 +64,9 @@ describe("events", () => {
     const described = (...events: NodeEvent[]) =>
       groupEvents(events, 9).map((one) => [one.subject, describeEvent(one, emptySnapshot, [])]);
     expect(described(failed(1, a), failed(2, a), failed(3, b))).toEqual([
-      [a, `cannot reach ${target}: 2 nodes tried 3 times`],
+      [a, "cannot reach 10.0.0.2:4180: 2 nodes tried 3 times"],
     ]);
-    expect(described(failed(1, a))).toEqual([[a, `cannot reach ${target}: 1 node tried once`]]);
+    expect(described(failed(1, a))).toEqual([[a, "cannot reach 10.0.0.2:4180: 1 node tried once"]]);
   });
 
   it.each(["/ip4/10.0.0.2/tcp/4180/p2p/12D3KooW", "10.0.0.2:4180"])(
@@ -75,9 +78,10 @@ describe("events", () => {
         { at: 0, kind: "entry", peer: c, entry },
         { at: 1, kind: "left", peer: c, reason: "unreachable" },
       ]);
-      const groups = groupEvents([happened(2, a, "dial.failed", { target })], 9);
-      expect(groups.map((one) => describeEvent(one, snapshot, []))).toEqual([
-        "cannot reach converter-1: 1 node tried once",
+      const failed = happened(2, a, "dial.failed", { target });
+      const groups = groupEvents([failed], 9, () => true, snapshot);
+      expect(groups.map((one) => [one.subject, describeEvent(one, snapshot, [])])).toEqual([
+        [c, "cannot be reached: 1 node tried once"],
       ]);
     },
   );
@@ -192,6 +196,85 @@ describe("the events of nodes that come and go", () => {
     const events = [...crash(60_000), found(90_000, a, c), failed];
     expect(groupEvents(events, 9, () => true, snapshot)[0]?.event).toBe(failed);
     const isDial = ({ name }: NodeEvent): boolean => name === "dial.failed";
-    expect(groupEvents(crash(60_000), 9, isDial, snapshot)).toHaveLength(2);
+    const dials = groupEvents(crash(60_000), 9, isDial, snapshot);
+    expect(linesOf(dials)).toEqual(["c cannot be reached: 2 nodes tried 2 times"]);
+  });
+
+  it.each([c, address])("include a dial to %s that fails just after the return", (target) => {
+    const late = happened(90_300, b, "dial.failed", { target });
+    const events = [...crash(60_000), found(90_000, a, c), late];
+    const returned = applyFacts(snapshot, [{ at: 90_000, kind: "entry", peer: c, entry }]);
+    expect(linesOf(groupEvents(events, 9, () => true, returned))).toEqual([
+      "c disappeared: unreachable",
+      "c joined the network",
+    ]);
+  });
+
+  it("include a dial that fails before a slow node has found the peer", () => {
+    const failed = happened(61_000, a, "dial.failed", { target: c });
+    const events = [found(60_000, a, c), failed, found(61_100, b, c), lost(61_200, a, c)];
+    expect(linesOf(groupEvents(events, 9))).toEqual([
+      "c joined the network",
+      "c disappeared: unreachable",
+    ]);
+  });
+
+  describe("on a page that was opened after two crashes", () => {
+    const seed = "3b6a27bcceb6a42d62a3a8d02a6f0d73653215771de243a63ac048a18b59da29";
+    const seedAddress =
+      "/ip4/10.0.0.1/tcp/4180/p2p/12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN";
+    const running = (peer: string, name: string): Fact => {
+      return {
+        at: 0,
+        kind: "entry",
+        peer,
+        entry: { ...entry, addresses: [], tags: [`name=${name}`] },
+      };
+    };
+    const gone = (name: string) => ({ tags: [`name=${name}`], offers: {}, at: 60_000 });
+    const disappeared = { [seed]: gone("seed-1"), [c]: gone("db-1") };
+    const dials = {
+      [c]: [{ at: 1, tookMs: 1, ok: false, tried: [{ address, reason: "refused" }] }],
+    };
+    const reloaded = applyFacts(emptySnapshot, [
+      running(a, "web-1"),
+      {
+        at: 0,
+        kind: "section",
+        peer: a,
+        name: DisappearedSection.name,
+        delta: { to: disappeared },
+      },
+      { at: 0, kind: "section", peer: a, name: DialsSection.name, delta: { to: dials } },
+    ]);
+    const failures = [seedAddress, "10.0.0.2:4180"].map((target) =>
+      happened(61_000, a, "dial.failed", { target }),
+    );
+    const events = [lost(60_000, a, seed), lost(60_001, a, c), ...failures];
+    const lines = groupEvents(events, 9, () => true, reloaded);
+
+    it("are one line for each", () => {
+      expect(linesOf(lines)).toEqual(["3 disappeared: unreachable", "c disappeared: unreachable"]);
+    });
+
+    it.each([
+      ["DB-1", [c]],
+      ["disappeared", [c, seed]],
+      ["seed-1 disappeared: unr", [seed]],
+      ["web-1", []],
+      ["peer.departed", []],
+    ])("are found by the text %s only if they show it", (text, subjects) => {
+      const matching = lines.filter((line) => showsText(line, text, reloaded, []));
+      expect(matching.map(({ subject }) => subject)).toEqual(subjects);
+    });
+
+    it("do not blame a node that runs again for the dials to its former run", () => {
+      const restarted = applyFacts(reloaded, [running(b, "db-1")]);
+      const groups = groupEvents(failures, 9, () => true, restarted);
+      expect(groups.map((one) => [one.subject, describeEvent(one, restarted, [])])).toEqual([
+        [c, "(former run) cannot be reached: 1 node tried once"],
+        [seed, "cannot be reached: 1 node tried once"],
+      ]);
+    });
   });
 });

@@ -1,8 +1,9 @@
 import { isId, isTool } from "@mosaik/primitives/internal";
+import { formatAddress } from "@mosaik/transport/internal";
 import type { ObservedGroup } from "mosaik/internal";
-import { type Absence, Absences, formerOwnerOf } from "./absences.ts";
+import { type Absence, Absences } from "./absences.ts";
 import type { NodeEvent } from "./fact.ts";
-import { nameIn, peerOfMember, tagsOf } from "./identity.ts";
+import { isFormerRun, nameIn, nameLengths, peerOfMember, tagsOf, wholeNameIn } from "./identity.ts";
 import { sanitize } from "./sanitize.ts";
 import { emptySnapshot, type Snapshot } from "./snapshot.ts";
 
@@ -13,7 +14,7 @@ export interface EventGroup {
   /** The peer that the event is about: the one that left, leads or cannot be reached, or else the reporter. */
   readonly subject: string;
   readonly reporters: number;
-  readonly reports: number;
+  readonly reports: readonly NodeEvent[];
   /** Time without a leader before this election, ms. */
   readonly leaderlessMs: number | undefined;
   readonly tone: "plain" | "good" | "bad";
@@ -21,8 +22,7 @@ export interface EventGroup {
 
 type Draft = {
   event: NodeEvent;
-  readonly by: Set<string>;
-  reports: number;
+  readonly reports: NodeEvent[];
 };
 
 /** Reports of the same event within this time are grouped, ms; failed dials are repeated for longer. */
@@ -56,27 +56,26 @@ export function groupEvents(
     const absence = absences.behind(event);
     const isDeparture = event.name === "peer.departed";
     if (absence !== undefined && !isDeparture && listed.has(absence)) continue;
-    const key = (isDeparture && absence) || groupingKeyOf(event, subjectOf(event));
+    const key = (isDeparture && absence) || groupingKeyOf(event, subjectOf(event, absences));
     const known = open.get(key);
     const withinMs = event.name === "dial.failed" ? dialsMs : groupingMs;
     if (known !== undefined && (key === absence || known.event.at - event.at < withinMs)) {
-      known.by.add(event.peer);
-      known.reports += 1;
+      known.reports.push(event);
       known.event = event;
       continue;
     }
     if (found.length >= max) break;
-    const group = { event, by: new Set([event.peer]), reports: 1 };
+    const group = { event, reports: [event] };
     found.push(group);
     open.set(key, group);
   }
   return found
     .sort((a, b) => b.event.at - a.event.at)
-    .map(({ event, by, reports }) => ({
+    .map(({ event, reports }) => ({
       event,
-      subject: subjectOf(event),
+      subject: subjectOf(event, absences),
       reports,
-      reporters: by.size,
+      reporters: new Set(reports.map(({ peer }) => peer)).size,
       tone: toneOf(event),
       leaderlessMs: leaderlessMs(event, events),
     }));
@@ -133,15 +132,14 @@ export function hidesOwnEvents({ me, peers }: Snapshot, events: readonly NodeEve
   return isTool(tagsOf(peers.get(me))) && events.some(({ peer }) => peer !== me);
 }
 
-const peerId = /[0-9a-f]{64}/;
-
 /** The peer that an event is about. */
-function subjectOf({ name, peer, facts }: NodeEvent): string {
+function subjectOf(event: NodeEvent, absences: Absences): string {
+  const { name, peer, facts } = event;
   const { peer: about, leader, producer } = facts;
   if (name === "stream.connected" && typeof producer === "string") return producer;
   const isAbout = name.startsWith("peer.") || name === "connection.closed";
   if (isAbout && typeof about === "string") return about;
-  if (name === "dial.failed") return peerId.exec(String(facts["target"]))?.[0] ?? peer;
+  if (name === "dial.failed") return absences.dialledBy(event) ?? peer;
   if (name !== "group.leader-changed" || typeof leader !== "string") return peer;
   return peerOfMember(leader);
 }
@@ -149,7 +147,8 @@ function subjectOf({ name, peer, facts }: NodeEvent): string {
 /** The key for grouping: events with the same key within a short time belong together. */
 function groupingKeyOf({ name, peer, sequence, facts }: NodeEvent, subject: string): string {
   if (name.startsWith("peer.") || name === "connection.closed") return `${name} ${subject}`;
-  if (name === "dial.failed") return `${name} ${String(facts["target"])}`;
+  if (name === "dial.failed")
+    return `${name} ${subject === peer ? String(facts["target"]) : subject}`;
   // both ends of a subscription report it
   if (name === "stream.connected" || name === "stream.subscribed")
     return `subscription ${facts["stream"]} ${subject} ${facts["consumer"] ?? peer}`;
@@ -175,7 +174,7 @@ const phrases: ReadonlyMap<string, string> = new Map(
 );
 
 /** Describes an event. `fact` formats a fact or the `reporter`, with names in place of ids. */
-type Sentence = (group: EventGroup, fact: (name: string) => string) => string;
+type Sentence = (group: EventGroup, fact: (name: string) => string, snapshot: Snapshot) => string;
 
 /** Sentences for the most frequent events. */
 const sentences: ReadonlyMap<string, Sentence> = new Map(
@@ -212,12 +211,15 @@ const sentences: ReadonlyMap<string, Sentence> = new Map(
       return `leads ${fact("group")} (term ${event.facts["term"]})${gap}`;
     },
     "data.hand-over": (_, fact) => `hands over the leadership of ${fact("group")}, as planned`,
+    "group.hand-over": (_, fact) =>
+      `is asked by an operator to hand ${fact("group")} over to ${fact("to")}`,
     "group.role-changed": ({ event: { facts } }, fact) =>
       `became ${facts["role"] === "observer" ? "an" : "a"} ${fact("role")} in ${fact("group")}`,
-    "dial.failed": ({ event, subject, reporters, reports }, fact) => {
-      const isAddress = subject === event.peer; // If the target names no peer, the subject is the reporter.
-      const failure = isAddress ? `cannot reach ${fact("target")}` : "cannot be reached";
-      return `${failure}: ${reporters} ${reporters === 1 ? "node" : "nodes"} tried ${timesOf(reports)}`;
+    "dial.failed": ({ event, subject, reporters, reports }, fact, snapshot) => {
+      const tries = `${reporters} ${reporters === 1 ? "node" : "nodes"} tried ${timesOf(reports.length)}`;
+      // If the target is no known peer, the subject is the reporter.
+      if (subject === event.peer) return `cannot reach ${fact("target")}: ${tries}`;
+      return `${isFormerRun(snapshot, subject) ? "(former run) " : ""}cannot be reached: ${tries}`;
     },
   }),
 );
@@ -234,12 +236,11 @@ export function describeEvent(
 ): string {
   const { event, subject } = group;
   const sentence = sentences.get(event.name);
-  if (sentence !== undefined)
-    return sentence(group, (name) => {
-      const fact = name === "reporter" ? event.peer : event.facts[name];
-      const owner = name === "target" ? formerOwnerOf(String(fact), snapshot) : undefined;
-      return factOf(owner ?? fact ?? "?", snapshot, groups);
-    });
+  const factNamed = (name: string): string => {
+    const fact = (name === "reporter" ? event.peer : event.facts[name]) ?? "?";
+    return factOf(name === "target" ? formatAddress(String(fact)) : fact, snapshot, groups);
+  };
+  if (sentence !== undefined) return sentence(group, factNamed, snapshot);
   // The peer is more useful than its address.
   const isKnown = typeof event.facts["peer"] === "string";
   const facts = Object.entries(event.facts).filter(
@@ -250,6 +251,26 @@ export function describeEvent(
   );
   const phrase = phrases.get(event.name) ?? sanitize(event.name, 60);
   return parts.length === 0 ? phrase : `${phrase}: ${parts.join(", ")}`;
+}
+
+/** The note that follows the description of an event which several nodes have reported. A failed dial has its own count. */
+export function describeReporters({ event, reporters }: EventGroup): string {
+  return reporters > 1 && event.name !== "dial.failed" ? ` · reported by ${reporters}` : "";
+}
+
+/** True if the line of an event contains a text, in upper or lower case. The subject counts with its whole name. */
+export function showsText(
+  group: EventGroup,
+  text: string,
+  snapshot: Snapshot,
+  groups: readonly ObservedGroup[],
+): boolean {
+  const what = describeEvent(group, snapshot, groups) + describeReporters(group);
+  const names = [
+    wholeNameIn(snapshot, group.subject),
+    nameIn(snapshot, group.subject, nameLengths.narrow),
+  ];
+  return names.some((name) => `${name} ${what}`.toLowerCase().includes(text.toLowerCase()));
 }
 
 function factOf(

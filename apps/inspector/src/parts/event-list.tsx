@@ -1,4 +1,4 @@
-import { describeEvent, type EventGroup } from "../model/event-groups.ts";
+import { describeEvent, describeReporters, type EventGroup } from "../model/event-groups.ts";
 import { nameLengths } from "../model/identity.ts";
 import type { Snapshot } from "../model/snapshot.ts";
 import { view } from "../shell/app.ts";
@@ -29,9 +29,7 @@ export function EventList({
           <PeerLink id={group.subject} snapshot={snapshot} max={nameLengths.narrow} />
           <span class="what">
             {describeEvent(group, snapshot, groups)}
-            {group.reporters > 1 && group.event.name !== "dial.failed" && (
-              <small> · reported by {group.reporters}</small>
-            )}
+            <small>{describeReporters(group)}</small>
           </span>
         </li>
       ))}

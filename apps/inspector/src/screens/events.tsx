@@ -3,10 +3,11 @@ import {
   hidesOwnEvents,
   isOwnEvent,
   isRoutine,
+  showsText,
   toneOf,
 } from "../model/event-groups.ts";
 import type { NodeEvent } from "../model/fact.ts";
-import { nameIn, nameLengths, peersOf, wholeNameIn } from "../model/identity.ts";
+import { nameIn, nameLengths, peersOf } from "../model/identity.ts";
 import { sanitize } from "../model/sanitize.ts";
 import type { Snapshot } from "../model/snapshot.ts";
 import { EventList } from "../parts/event-list.tsx";
@@ -19,21 +20,21 @@ const shownMax = 200;
 
 /** The recorded events. */
 export function Events() {
-  const { events, snapshot } = view.value;
+  const { events, snapshot, groups } = view.value;
   const { query, screenState } = route.value;
   const areas = [...new Set(events.map(areaOf))].sort();
-  const wanted = query.toLowerCase();
   const hidesOwn = hidesOwnEvents(snapshot, events);
   const matches = (event: NodeEvent): boolean =>
     !(hidesOwn && isOwnEvent(event, snapshot.me)) &&
-    (screenState["area"] ? areaOf(event) === screenState["area"] : !isRoutine(event)) &&
-    (wanted === "" ||
-      [
-        event.name,
-        wholeNameIn(snapshot, event.peer),
-        ...Object.values(event.facts).map(String),
-      ].some((text) => text.toLowerCase().includes(wanted)));
-  const shown = events.filter(matches);
+    (screenState["area"] ? areaOf(event) === screenState["area"] : !isRoutine(event));
+  // The search applies to the finished lines, because their text depends on the other events.
+  const isSearch = query !== "";
+  const lines = groupEvents(events, isSearch ? events.length : shownMax, matches, snapshot).filter(
+    (line) => !isSearch || showsText(line, query, snapshot, groups),
+  );
+  const shown = isSearch
+    ? lines.flatMap(({ reports }) => reports).sort((a, b) => a.at - b.at)
+    : events.filter(matches);
   return (
     <ScreenFrame title="Events" tools={<Tools areas={areas} />}>
       {shown.length === 0 ? (
@@ -50,7 +51,7 @@ export function Events() {
           </p>
           <div class="card">
             <EventList
-              eventGroups={groupEvents(events, shownMax, matches, snapshot)}
+              eventGroups={lines.slice(0, shownMax)}
               snapshot={snapshot}
               label="Events, newest first"
             />

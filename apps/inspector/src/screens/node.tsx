@@ -3,14 +3,10 @@ import { GroupsSection } from "@mosaik/groups/internal";
 import { formatBytes, isId } from "@mosaik/primitives/internal";
 import { StreamsSection } from "@mosaik/streams/internal";
 import { ConnectionsSection, NodeSection } from "@mosaik/transport";
-import {
-  DialsSection,
-  LogNamespacesAction,
-  LogsSection,
-  RefusalsSection,
-} from "@mosaik/transport/internal";
+import { LogNamespacesAction, LogsSection, RefusalsSection } from "@mosaik/transport/internal";
 import { useSignal } from "@preact/signals";
 import { clockAheadMs, formatDuration } from "mosaik/internal";
+import { dialsOf } from "../model/dials.ts";
 import { nameIn, peersOf, tagsOf, wholeNameIn } from "../model/identity.ts";
 import { reportOf } from "../model/reports.ts";
 import { type Peer, sectionOf } from "../model/snapshot.ts";
@@ -292,10 +288,7 @@ function Connections({ peer }: { readonly peer: Peer }) {
 
 /** Recent attempts to connect, by this node and by others that it refused. */
 function Dials({ peer }: { readonly peer: Peer }) {
-  const dials = Object.entries(sectionOf(peer, DialsSection) ?? {})
-    .flatMap(([target, attempts]) => attempts.map((attempt) => ({ target, ...attempt })))
-    .sort((a, b) => b.at - a.at)
-    .slice(0, 20);
+  const dials = dialsOf(peer, view.value.snapshot).slice(0, 20);
   const refusals = sectionOf(peer, RefusalsSection) ?? [];
   return (
     <section aria-labelledby="dials" class="wide">

@@ -51,9 +51,9 @@ export function faultsOfLines(
       };
     })
     .sort((a, b) => a.at - b.at);
-  // The grouping only reads ids and addresses.
+  // The grouping only reads ids, addresses and sections.
   const peerOf = ({ peer, address }: Actor) =>
-    ({ id: peer, entry: { addresses: [address] } }) as unknown as Peer;
+    ({ id: peer, entry: { addresses: [address] }, sections: new Map() }) as unknown as Peer;
   const snapshot = {
     ...emptySnapshot,
     peers: new Map(actors.flatMap((one) => (one.end ? [] : [[one.peer, peerOf(one)]]))),
