@@ -171,8 +171,8 @@ function sentence(text: string): string {
 }
 
 /**
- * Buttons that declare the nodes of a problem gone for good, for operators. Only the node that is told keeps the
- * dismissal, so that node must not be a tool, which will leave.
+ * Buttons that declare the nodes of a problem gone for good, for operators. The server passes a dismissal on to all
+ * nodes. Telling a tool is enough only if no node of the application remembers the peer.
  */
 function Dismissals({ of }: { readonly of: Problem }) {
   const { missing, snapshot } = view.value;
@@ -180,11 +180,12 @@ function Dismissals({ of }: { readonly of: Problem }) {
   return (
     <>
       {gone.map(({ id }) => {
-        const remembering = [...snapshot.peers.values()].find(
-          (peer) =>
-            !isTool(tagsOf(peer)) &&
-            mayActOn(peer.id, DismissAction) &&
-            sectionOf(peer, DisappearedSection)?.[id] !== undefined,
+        const witnesses = [...snapshot.peers.values()].filter(
+          (peer) => sectionOf(peer, DisappearedSection)?.[id] !== undefined,
+        );
+        const staying = witnesses.filter((peer) => !isTool(tagsOf(peer)));
+        const remembering = (staying.length > 0 ? staying : witnesses).find((peer) =>
+          mayActOn(peer.id, DismissAction),
         );
         if (remembering === undefined) return null;
         const name = nameIn(snapshot, id);

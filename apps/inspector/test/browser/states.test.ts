@@ -81,7 +81,7 @@ it("a table below the edge of the window does not let the header and the menu sc
 });
 
 it.each([
-  ["is not offered in a tool, which would take it along when it leaves", toolTag, 0],
+  ["is offered in a tool that alone remembers it", toolTag, 1],
   ["is offered in a node of the application", "web", 1],
 ])("the dismissal of a node that disappeared %s", async (_, tag, buttons) => {
   const { name } = DisappearedSection;
