@@ -5,7 +5,7 @@ import { checkedThemes, picture } from "./rig.ts";
 
 const windowHeight = 860;
 /** The smallest size of a font that counts as readable, in pixels on the screen. */
-const readablePx = 11;
+export const readablePx = 11;
 
 /** The frame of the graph on the Overview. */
 export const graphOf = (page: Page) => page.getByRole("region", { name: "Data flow" });
@@ -23,7 +23,7 @@ export function boxesOf(page: Page, parts = ".box") {
 }
 
 /** The size of the smallest font in any box, in pixels on the screen. */
-function smallestNameOf(page: Page): Promise<number> {
+export function smallestNameOf(page: Page): Promise<number> {
   return graphOf(page).evaluate((frame) => {
     const sizes = [...frame.querySelectorAll(".box > *")].map((line) => {
       const scale = line.closest("foreignObject")?.getScreenCTM()?.a ?? 0;
@@ -35,7 +35,7 @@ function smallestNameOf(page: Page): Promise<number> {
 
 /**
  * Checks in both themes, on a phone and on a wide screen, that the graph fits with its marks, that no boxes overlap,
- * and that its names are readable. On the phone, they may need zooming for that.
+ * and that its names are readable. The phone scrolls along the graph, and may need zooming for a wide one.
  */
 export async function expectTidy(page: Page, name: string): Promise<void> {
   const graph = graphOf(page);
@@ -46,7 +46,7 @@ export async function expectTidy(page: Page, name: string): Promise<void> {
       await page.evaluate(() => new Promise(requestAnimationFrame));
       const frame = (await graph.boundingBox()) ?? expect.unreachable();
       expect(frame.x + frame.width).toBeLessThanOrEqual(width);
-      expect(frame.height).toBeLessThan(windowHeight);
+      if (form === "wide") expect(frame.height).toBeLessThan(windowHeight);
       const outside = (await boxesOf(page, ".box, .problem-mark")).filter(
         ({ left, top, right, bottom }) =>
           left < 0 || top < 0 || right > frame.width || bottom > frame.height,

@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { join } from "node:path";
 import type { Page } from "playwright";
 import { expect, it, onTestFinished } from "vitest";
+import { graphOf, readablePx, smallestNameOf } from "./graph.ts";
 import { isPictured, picture, startProgram, startServer, useRig } from "./rig.ts";
 
 const rig = useRig();
@@ -26,20 +27,29 @@ async function pictures(page: Page, name: string): Promise<void> {
   }
 }
 
-it("rates, failures and metrics agree with what the programs have counted", async () => {
-  const { child, lines } = startProgram(join(import.meta.dirname, "rates-network.ts"), []);
+/** Starts the program of a network, and opens the inspector on it. `ask` sends the program a line and returns its counts. */
+async function inspect<Counted extends string>(network: string, query = "") {
+  const { child, lines } = startProgram(join(import.meta.dirname, `${network}-network.ts`), []);
   onTestFinished(() => void child.kill("SIGKILL"));
   const answer = async () => JSON.parse(String((await once(lines, "line"))[0]));
-  const ask = (line: string): Promise<{ calls: number; failed: number; seconds: number }> => {
+  const ask = (line: string): Promise<Record<Counted | "seconds", number>> => {
     child.stdin.write(`${line}\n`);
     return answer();
   };
   const { seeds } = await answer();
-  const server = await startServer(["--network", "rates", "--seed", seeds[0]]);
+  const server = await startServer(["--network", network, "--seed", seeds[0]]);
   onTestFinished(() => void server.child.kill("SIGKILL"));
-  const { page, faults } = await rig.open(`${server.url}?s=topology&role=server`);
+  const { page, faults } = await rig.open(`${server.url}${query}`);
   onTestFinished(() => page.context().close());
   const go = (name: string) => page.getByRole("navigation").getByRole("link", { name }).click();
+  return { page, faults, ask, go };
+}
+
+it("rates, failures and metrics agree with what the programs have counted", async () => {
+  const { page, faults, ask, go } = await inspect<"calls" | "failed">(
+    "rates",
+    "?s=topology&role=server",
+  );
 
   await page.getByText("Filter: the role “server”").waitFor();
   await pictures(page, "topology");
@@ -87,5 +97,70 @@ it("rates, failures and metrics agree with what the programs have counted", asyn
   expect(await cellOf(page, "Served by", "Calls so far")).toBe(calls.toLocaleString("en"));
   for (const side of ["Served by", "Called by"])
     expect(await cellOf(page, side, "Failures so far")).toBe(String(failed));
+  expect(faults).toEqual([]);
+});
+
+it("a steady flow that two nodes share has its rate on every screen, and can be read on a phone", async () => {
+  const { page, faults, ask, go } = await inspect<"calls" | "reports">("shared-rates");
+  const graph = graphOf(page);
+  await graph.getByText("display-1").waitFor();
+  await graph.getByText("converter × 2").waitFor();
+  await expect.poll(() => graph.locator(".rate").count(), patiently).toBe(4);
+  await page.setViewportSize({ width: 390, height: 664 });
+  await expect
+    .poll(() => smallestNameOf(page), { timeout: 10_000 })
+    .toBeGreaterThanOrEqual(readablePx);
+  expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBe(390);
+  await graph.scrollIntoViewIfNeeded();
+  await pictures(page, "start");
+  await page.setViewportSize({ width: 1_360, height: 900 });
+
+  const before = await ask("call");
+  /**
+   * Expects that some figures stay at the rate that the programs count. A machine that stalls does change the rate for
+   * a moment, so the time begins anew then. Rates with spans of their own are wrong in every turn of the handlers.
+   */
+  async function expectSteady(
+    forMs: number,
+    read: () => Promise<(string | null)[]>,
+  ): Promise<void> {
+    let rightSince = Date.now();
+    const look = async () => {
+      const [shown, now] = await Promise.all([read(), ask("count")]);
+      const counted = [now.calls - before.calls, now.reports - before.reports].map(
+        (count) => count / (now.seconds - before.seconds),
+      );
+      const isRight = shown.every((text) =>
+        counted.every((rate) => Math.abs(Number.parseFloat(text ?? "") - rate) < 0.75),
+      );
+      if (!isRight) rightSince = Date.now();
+      return { shown, counted, isSteady: Date.now() - rightSince > forMs };
+    };
+    await expect.poll(look, patiently).toSatisfy(({ isSteady }) => isSteady);
+  }
+  const arrow = (verb: string) => graph.locator(".caption", { hasText: verb }).locator(".rate");
+  const figure = page
+    .locator(".figures > div", { hasText: "Function calls" })
+    .locator("dd")
+    .first();
+  for (const verb of ["calls", "serves"]) await arrow(verb).waitFor();
+  await expectSteady(16_000, async () => [
+    ...(await graph.locator(".rate").allTextContents()),
+    await figure.textContent(),
+  ]);
+  await go("Streams");
+  await expectSteady(1_000, async () => [
+    await page
+      .getByRole("row", { name: "reports" })
+      .locator('[data-title="Produced"]')
+      .textContent(),
+  ]);
+  await go("Functions");
+  await expectSteady(1_000, async () => [await cellOf(page, "Functions", "Calls")]);
+
+  await page.getByRole("link", { name: "price" }).click();
+  await ask("throw");
+  await page.getByText("so it goes on calling them").waitFor();
+  expect(await cellOf(page, "Called by", "Sends no calls to")).toBe("–");
   expect(faults).toEqual([]);
 });

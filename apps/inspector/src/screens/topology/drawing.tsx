@@ -253,7 +253,8 @@ export function EndLink({ end, text }: { readonly end: End; readonly text?: stri
 /** The most room that the page has for a drawing. It leaves out the scrollbar, which depends on the drawing. */
 function measureRoom(): Size {
   const width = document.getElementById("main")?.offsetWidth ?? innerWidth;
-  return { width: width - 42, height: Math.max(240, innerHeight - 300) };
+  const height = innerWidth < 820 ? Number.POSITIVE_INFINITY : Math.max(240, innerHeight - 300);
+  return { width: width - 42, height };
 }
 
 function sizeOf({ kind, title, notes, named, more, longest }: Lines): Size {

@@ -123,7 +123,13 @@ export function Viewer(
           </button>
         ))}
       </div>
-      <svg ref={svg} role="presentation" viewBox={`0 0 ${width} ${height}`} height={height}>
+      <svg
+        ref={svg}
+        role="presentation"
+        viewBox={`0 0 ${width} ${height}`}
+        height={height}
+        style={{ "--height": `${height}px` }}
+      >
         <g ref={content}>{children}</g>
       </svg>
     </div>
