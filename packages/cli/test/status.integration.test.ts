@@ -12,6 +12,7 @@ import {
 import { memoryStorage, noMachine } from "mosaik/advanced";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
+import { FollowedNetwork } from "../src/inspector/followed-network.ts";
 import { authorities } from "./authority.ts";
 import { asAuthority, invoke } from "./invoke.ts";
 import { startMember } from "./start-member.ts";
@@ -60,28 +61,32 @@ test("a dismissal outlasts any node that remembers the peer", async () => {
   const seed = tool.addresses[0] ?? "";
   await using node = await createNode({ ...local, seeds: [seed] });
   await using second = await createNode({ ...local, seeds: [seed] });
+  // The command cannot dial the node of an inspector, which has to learn of the dismissal from the others.
+  await using reader = await createNode({ ...local, listen: [], seeds: [seed], tags: [toolTag] });
+  const followed = new FollowedNetwork(reader, undefined, silentLogger);
+  onTestFinished(() => followed.close());
+  const staying = [tool, node, second, reader];
   const other = startMember({ network: local.network, seed, key: createGroupKey() });
   onTestFinished(() => void other.kill("SIGKILL"));
   const allKnow = (count: number) =>
     vi.waitUntil(
-      () =>
-        [tool, node, second].every(({ discovery }) => discovery.catalog.value.peers.size === count),
+      () => staying.every(({ discovery }) => discovery.catalog.value.peers.size === count),
       { timeout: 60_000 },
     );
-  await allKnow(3);
+  await allKnow(4);
   const [lost = ""] = [...node.discovery.catalog.value.peers.keys()].filter(
-    (peer) => peer !== tool.peer && peer !== second.peer,
+    (peer) => !staying.some((one) => one.peer === peer),
   );
   other.kill("SIGKILL");
-  await allKnow(2);
+  await allKnow(3);
 
   const joinAt = (address = "") => ["--network", local.network, "--seed", address];
   const dismiss = ["peers", "dismiss", lost, "--yes", ...asAuthority, ...joinAt(seed)];
   expect(await invoke(dismiss)).toMatchObject({ exitCode: 0 });
-  for (const { diagnostics, peer } of [node, second]) {
+  for (const { diagnostics, peer } of staying) {
     await using own = await diagnostics.inspect(peer);
     await expect
-      .poll(() => own.read(DisappearedSection))
+      .poll(() => own.read(DisappearedSection), { timeout: 60_000 })
       .toMatchObject({ [lost]: { dismissed: true } });
   }
   await Promise.all([tool.close(), second.close()]);
