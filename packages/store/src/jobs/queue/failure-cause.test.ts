@@ -14,6 +14,10 @@ test.each([
   ["ORA-00001", "ORA-12541"],
   ["failed (SQLSTATE 23505)", "failed (SQLSTATE 40P01)"],
   ["exited with code 1", "exited with code 2"],
+  ["SMTP reply 550", "SMTP reply 421"],
+  ["SMTP server said: 550 no such user", "SMTP server said: 450 no such user"],
+  ["all recipients were rejected: 550 5.1.1", "all recipients were rejected: 450 4.2.1"],
+  ["rejected: 550-5.1.1 unknown", "rejected: 550-5.7.1 unknown"],
 ])("%s and %s share a stored group, but not a cause", (one, other) => {
   expect(patternOf(one)).toBe(patternOf(other));
   expect(causeOf(one)).not.toBe(causeOf(other));
@@ -27,6 +31,10 @@ test.each([
   ["lost the connection at 12:30:45", "lost the connection at 12:31:07"],
   ["expired at 2027-01-05T10:00:00Z", "expired at 2027-01-06T11:00:01Z"],
   ["unknown zip code 10115", "unknown zip code 80331"],
+  ["SMTP reply 550 for mail 421 after 450 ms", "SMTP reply 550 for mail 502 after 512 ms"],
+  ["SMTP reply took 450 ms", "SMTP reply took 512 ms"],
+  ["reply 421 was not found", "reply 550 was not found"],
+  ["needs version 5.1.1", "needs version 4.2.1"],
   ["1001 was not found", "1002 was not found"],
 ])("%s and %s have one cause", (one, other) => {
   expect(causeOf(one)).toBe(causeOf(other));

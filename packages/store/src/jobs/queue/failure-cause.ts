@@ -18,6 +18,12 @@ const knownCode =
 const beforeCode =
   /(?:\b(?:(?:error|exit|with|status|reason)[ _]?code|exit status|errno|sqlstate|port)[ :="'[(]+|\b(?:error|signal) |(?:[:,({[]\s*"?|^)code[ :="']+)$/i;
 const shortCode = /^-?[\dA-Z]{1,6}[.:]?$|^0x[\da-fA-F]{1,8}[.:]?$/;
+/** The reply of a mail or file server, such as `550` or `550-5.1.1`. It counts only after the name of the protocol. */
+const replyCode = /^[45]\d\d(?:-[45]\.\d{1,3}\.\d{1,3})?[.:]?$/;
+const beforeReply =
+  /\b(?:e?smtp|lmtp|ftp|sip)(?:[ _]?(?:server|reply|replied|response|said|code|error|exception))*[ :="'[(]+$/i;
+/** An enhanced status code, as in `550 5.1.1`, needs no such name. Without the reply before it, it may be a version. */
+const enhancedReply = /(?:^|\D)([45])\d\d[ -]\1\.\d{1,3}\.\d{1,3}[.:]?$/;
 
 /** The texts of a {@link FailureGroup} for a stored error, but with its ports and codes. */
 export function causeOfFailure(text: string): Pick<FailureGroup, "error" | "cause"> {
@@ -30,6 +36,8 @@ export function causeOfFailure(text: string): Pick<FailureGroup, "error" | "caus
 
 function maskUnlessTelling(word: string, before: string): string {
   if (knownCode.test(word) || (shortCode.test(word) && beforeCode.test(before))) return word;
+  if (replyCode.test(word) && beforeReply.test(before)) return word;
+  if (/^[\d.:-]+$/.test(word) && enhancedReply.test(before + word)) return word;
   const address =
     plainAddress.exec(word) ?? (beforeAddress.test(before) && namedAddress.exec(word));
   if (!address) return maskWord(word);
