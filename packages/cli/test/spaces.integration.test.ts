@@ -229,9 +229,9 @@ test("a restore never undoes one half of a move, unless it is forced", async () 
     "is in the spaces 'default', 'jobs'",
   );
   const inspector = { node: client, readKey: undefined, signal: new AbortController().signal };
-  await expect(procedures["collection.drop"].run({ name: "prices" }, inspector)).rejects.toThrow(
-    'is in the spaces "default" and "jobs"',
-  );
+  await expect(
+    procedures["collection.drop"].run({ name: "prices", seen: {} }, inspector),
+  ).rejects.toThrow('is in the spaces "default" and "jobs"');
   // This client has followed the move, and must still drop the copy that it is told to.
   expect(await dropByName(client.data, "prices", { space: "default" })).toBe(true);
   expect((await mosaik("collections drop prices --space default --yes")).exitCode).toBe(3);

@@ -120,6 +120,15 @@ export {
   listCollections,
   probeSpace,
 } from "./server/tools/collections.ts";
+export {
+  changeJobAsSeen,
+  describeWithExtent,
+  dropAsSeen,
+  type Extent,
+  extentOf,
+  moveAsSeen,
+  revisionOfJob,
+} from "./server/tools/confirmed.ts";
 export { type DuplicateName, findDuplicates } from "./server/tools/duplicates.ts";
 export {
   changeIfUnchanged,
@@ -133,7 +142,13 @@ export {
   writeEntries,
 } from "./server/tools/entries.ts";
 export { findByName } from "./server/tools/find.ts";
-export { type KeyType, keyTypeOf, keyTypes, readKeyTypes } from "./server/tools/key-types.ts";
+export {
+  type KeyType,
+  keyTypeOf,
+  keyTypes,
+  readKeyTypes,
+  readTupleKeys,
+} from "./server/tools/key-types.ts";
 export type { LockListing, LockReport } from "./server/tools/lock-operations.ts";
 export {
   countLeases,

@@ -13,7 +13,8 @@ export interface ActionProps {
   readonly question?: string | undefined;
   /** What the confirmation shows below the question, such as a list of changes. */
   readonly details?: ComponentChildren;
-  /** Makes the action dangerous, and says what is lost for good: "all 1,200 entries of orders". */
+  /** Makes the action dangerous, and says what is lost for good: "all 1,200 entries of orders". `run` must
+   * send the server the extent or the revision that this text was made from, so that nothing else is discarded. */
   readonly discards?: string | undefined;
   /** Disables the button. The text stands beside it, and gives the reason and the remedy. */
   readonly disabledBecause?: string | undefined;

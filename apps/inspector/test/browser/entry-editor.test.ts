@@ -146,6 +146,46 @@ it("a key of digits has the type of the other keys, unless another is chosen", a
   expect(Object.fromEntries(await collect(stock.entries()))).toEqual({ 1001: 5, 1002: 7 });
 });
 
+it("a new tuple is compared with the other keys at every depth, and a copy says where it went", async () => {
+  const key = v.tuple([v.string(), v.number()]);
+  const seats = await program.open(defineMap("seats", { key, schema: v.number() }));
+  await seats.set(["ann", 1], 5);
+  const page = await open(`sel=seats&key=${encodeURIComponent('["ann",1]')}`);
+  await expect.poll(() => field(page, "Value").inputValue()).toBe("5");
+  const types = page.getByRole("list", { name: "Changes of types" }).getByRole("listitem");
+  for (const [typed, warning] of [
+    ['["cy", "4"]', "key[1]: string, where the others have number"],
+    ['["dan"]', "key: a tuple of 1, where the others have a tuple of 2"],
+  ] as const) {
+    await field(page, "Key").fill(typed);
+    await page.getByRole("button", { name: "Save the entry" }).click();
+    expect(await types.allTextContents()).toEqual([warning]);
+    await page.getByRole("button", { name: "Go back" }).click();
+  }
+  await field(page, "Key").fill('["cy", 4]');
+  expect(await act(page, "Save the entry")).not.toContain("where the others have");
+  await page.getByText(/Saved as a new entry, \["cy", ?4\]/).waitFor();
+  expect(await collect(seats.entries())).toEqual([
+    [["ann", 1], 5],
+    [["cy", 4], 5],
+  ]);
+});
+
+it("an edit follows the time of expiry, and its refusal goes when it is discarded", async () => {
+  const passes = await program.open(defineMap("passes", { schema: v.number() }));
+  await passes.set("ann", 1, { ttlMs: 3_600_000 });
+  const page = await open("sel=passes&key=ann");
+  await page.getByText("It expires at").waitFor();
+  await field(page, "Value").fill("2");
+  await passes.set("ann", 3);
+  await page.getByText("It expires at").waitFor({ state: "detached" });
+  await act(page, "Save the entry");
+  await page.getByText("was changed in the meantime").waitFor();
+  await page.getByRole("button", { name: "Discard my edit" }).click();
+  await page.getByText("was changed in the meantime").waitFor({ state: "detached" });
+  await expect.poll(() => field(page, "Value").inputValue()).toBe("3");
+});
+
 it("a cell, a list and a priority queue keep their time of expiry too", async () => {
   const [schema, ttl] = [v.bigint(), { ttlMs: 3_600_000 }];
   await (await program.open(defineCell("cell", { schema }))).set(1n, ttl);

@@ -9,6 +9,7 @@ import {
   defineEventLog,
   defineMap,
   defineQueue,
+  defineSignal,
   defineStream,
   defineView,
   type Node,
@@ -53,10 +54,16 @@ async function open(query: string, server = operator): Promise<Page> {
   return page;
 }
 
-/** Presses a button, and confirms if the dialog says what is expected. */
-async function confirm(page: Page, name: string, says: string): Promise<void> {
+/** Presses a button, and confirms if the dialog says what is expected. `meanwhile` runs while the dialog is open. */
+async function confirm(
+  page: Page,
+  name: string,
+  says: string,
+  meanwhile?: () => Promise<unknown>,
+): Promise<void> {
   await page.getByRole("button", { name, exact: true }).click();
   expect(await page.getByRole("dialog").textContent()).toContain(says);
+  await meanwhile?.();
   await page.getByRole("button", { name: /^Yes, / }).click();
 }
 
@@ -276,6 +283,59 @@ it("an event log shows its events and the lag of a group, which is moved and del
   expect(await payments.status()).toMatchObject({ nextOffset: 0, groups: [] });
 });
 
+it("a move discards only what its dialog has promised, and a retried event is reported as handled", async () => {
+  const clicks = await worker.open(defineEventLog("clicks", { schema: v.number() }));
+  const append = (length: number) =>
+    clicks.appendMany(Array.from({ length }, (_, value) => ({ value })));
+  const group = clicks.consumerGroup("stats");
+  await append(120);
+  let isMended = false;
+  const handle = (value: number): void => {
+    if (value === 110 && !isMended) throw new Error("not yet");
+  };
+  const stats = clicks.work("stats", handle, { retry: { attempts: 1 } });
+  await expect.poll(() => group.status()).toMatchObject({ lag: 0, deadLetters: 1 });
+  isMended = true;
+  const page = await open("?s=queues&sel=clicks%23stats&job=110");
+  await confirm(page, "Retry job", "will run again");
+  await page.getByText("The event was handled").waitFor();
+  expect(await group.status()).toMatchObject({ nextOffset: 120, lag: 0, deadLetters: 0 });
+  await stats.close();
+
+  await page.goto(`${operator.url}?s=logs&sel=clicks&group=stats`);
+  await page.getByRole("combobox", { name: /^To/ }).selectOption("offset");
+  await page.getByRole("textbox", { name: "Offset" }).fill("100");
+  await confirm(page, "Move the group", "its position, but no event", () => group.seek("first"));
+  await page.getByText("has been moved back in the meantime, so nothing was discarded").waitFor();
+  expect(await group.status()).toMatchObject({ nextOffset: 0, lag: 120 });
+
+  await page.getByRole("combobox", { name: /^To/ }).selectOption("latest");
+  await confirm(page, "Move the group", "120 events that it has not handled", () => append(5));
+  await page.getByText("Moved, and discarded 120 events.").waitFor();
+  expect(await group.status()).toMatchObject({ nextOffset: 120, lag: 5 });
+
+  await page.getByText("the position of stats, 5 events").waitFor();
+  await confirm(page, "Delete the group", "5 events", () => group.seek("first"));
+  await page.getByText("has been moved back in the meantime").waitFor();
+  expect(await group.status()).toMatchObject({ nextOffset: 0, lag: 125 });
+});
+
+it("a cancelled workflow waits for no signal, even before a worker has undone its steps", async () => {
+  const trips = await worker.open(defineQueue("trips", { schema: v.string() }));
+  const booking = trips.work(async (_, run) => {
+    await run.step("book", () => {}, { compensate: () => {} });
+    await run.waitForSignal(defineSignal("paid", { schema: v.boolean() }));
+  });
+  await trips.add("Rome", { id: "rome" });
+  const page = await open("?s=queues&sel=trips&job=rome");
+  await page.getByText("awaited").waitFor();
+  await booking.close();
+  await confirm(page, "Cancel job", "its open waits");
+  await page.getByText("and will then be cancelled").waitFor();
+  expect(await page.getByText("awaited").count()).toBe(0);
+  await page.getByRole("list", { name: "Timeline" }).getByText("abandoned").waitFor();
+});
+
 it("a recording shows its recorders, its views, and how many items it lacks where", async () => {
   const Readings = defineEventLog("readings", { schema: v.number() });
   const readings = await worker.open(Readings);
@@ -317,6 +377,8 @@ describe("a lock", () => {
     await using _next = await waiter;
     expect(signal.aborted).toBe(true);
     await row(page, /invoices lock data-1/).waitFor();
+    await confirm(page, "End the lease on this lock", "the lease of data-1");
+    await page.getByText("The lease of data-1 was ended, and nobody holds the lock now").waitFor();
   });
 
   it("stays with a successor who got it while the operator was being asked", async () => {

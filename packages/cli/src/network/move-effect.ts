@@ -5,6 +5,8 @@ import { countOf } from "mosaik/internal";
 export interface MoveEffect {
   /** The offset of the log's next event. A move beyond it is refused. */
   readonly nextOffset: number;
+  /** The offsets between which the group moves, and the number of events that this discards. */
+  readonly span: Readonly<Record<"from" | "to" | "discarded", number>>;
   /** What is lost for good, as the object of "discards". It is `undefined` if no event is. */
   readonly discards: string | undefined;
   /** Whole sentences about everything else that happens. */
@@ -36,9 +38,9 @@ export async function readMoveEffect(
     to < firstOffset &&
       `The log no longer has the first ${countOf(firstOffset - to, "event")} from there on, so the group gets a gap.`,
     missedBefore + unreported > 0 && "The group's count of missed events starts again.",
-    move.to === "latest" && "Events that arrive before you confirm are discarded too.",
   ].filter(isText);
-  return { nextOffset, discards: losses.join(", and ") || undefined, notes };
+  const span = { from: preview.from, to, discarded };
+  return { nextOffset, span, discards: losses.join(", and ") || undefined, notes };
 }
 
 function isText(text: string | false): text is string {

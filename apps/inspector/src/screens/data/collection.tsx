@@ -37,7 +37,7 @@ export function CollectionScreen({ name }: { readonly name: string }) {
 }
 
 function Contents({ collection }: { readonly collection: Collection }) {
-  const { name, kind, codec, size, bytes, problem } = collection;
+  const { name, kind, codec, size, bytes, problem, extent } = collection;
   const entries = formatCountOf(size, "entry", "entries");
   const encoding = codec === "" ? "" : `, with the codec ${codec}`;
   return (
@@ -61,7 +61,7 @@ function Contents({ collection }: { readonly collection: Collection }) {
           question="Programs that have it open will see it empty, and their next write creates it again."
           disabledBecause={whyReadOnly.value}
           run={async () => {
-            await change("collection.drop", { name });
+            await change("collection.drop", { name, seen: extent });
             go("data");
           }}
         />

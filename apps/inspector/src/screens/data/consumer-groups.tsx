@@ -157,11 +157,7 @@ export function GroupScreen({ log, name }: { readonly log: string; readonly name
             <MoveGroup key={`${log}#${name}`} log={log} group={name} />
             <ActionButton
               label="Delete the group"
-              question={
-                group.isOvertaken
-                  ? "The gap of the events that it has missed will never be reported."
-                  : undefined
-              }
+              question={`Later events stay in the log, but this group will not handle them.${group.isOvertaken ? " The gap of the events that it has missed will never be reported." : ""}`}
               discards={`the position of ${sanitize(name, 60)}, ${formatCountOf(group.lag, "event")} that it has not handled and its ${formatCountOf(group.deadLetters, "dead letter")}`}
               disabledBecause={
                 whyReadOnly.value ??
@@ -170,7 +166,7 @@ export function GroupScreen({ log, name }: { readonly log: string; readonly name
                   : undefined)
               }
               run={async () => {
-                await change("log.deleteGroup", { log, group: name });
+                await change("log.deleteGroup", { log, group: name, seen: group.extent });
                 go("logs", { selected: log });
               }}
             />

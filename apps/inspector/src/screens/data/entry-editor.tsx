@@ -37,8 +37,12 @@ export function EntryEditor(props: {
   const { isEditing, isOtherKey, isOutdated, stopEditing, rebase } = form;
   const preview = form.preview?.value;
   const card = useRef<HTMLElement>(null);
-  /** The result of a save stays until the next keystroke. */
+  /** The result of a save stays until the next keystroke, or until a conflict is resolved. */
   const keystrokes = useSignal(0);
+  const resolveBy = (choice: () => void) => (): void => {
+    choice();
+    keystrokes.value += 1;
+  };
   useEffect(() => {
     if (entry && chosenKey !== undefined) card.current?.scrollIntoView({ block: "nearest" });
   }, [chosenKey, entry === undefined]);
@@ -66,10 +70,10 @@ export function EntryEditor(props: {
               This entry has changed since you began to edit it. Check it above, and choose before
               you save.
             </span>
-            <button type="button" onClick={stopEditing}>
+            <button type="button" onClick={resolveBy(stopEditing)}>
               Discard my edit
             </button>
-            <button type="button" onClick={rebase}>
+            <button type="button" onClick={resolveBy(rebase)}>
               Keep my edit
             </button>
           </div>
@@ -89,15 +93,16 @@ export function EntryEditor(props: {
             const { isChanged } = await change("collection.set", form.edit);
             if (!isChanged) return "Nothing has changed.";
             stopEditing();
-            return "Saved.";
+            // The form goes back to the chosen entry, which a copy has not changed.
+            if (!isOtherKey || entry === undefined) return "Saved.";
+            return `Saved as a new entry${preview?.key === undefined ? "" : `, ${preview.key}`}. This entry is unchanged.`;
           }}
         >
           <Fields kind={kind} form={form} />
         </ActionButton>
-        {form.replaced?.expiresAt !== undefined && (
+        {form.expiresAt !== undefined && (
           <p class="hint">
-            It expires at {formatDateTime(form.replaced.expiresAt)}. Leave the TTL empty to keep
-            that time.
+            It expires at {formatDateTime(form.expiresAt)}. Leave the TTL empty to keep that time.
           </p>
         )}
         {preview?.isTaken && preview.key !== undefined && (
@@ -175,7 +180,7 @@ function Fields({ kind, form }: { readonly kind: string; readonly form: EntryFor
       )}
       {kind === "priority-queue" && <Field label="Priority" text={priority} />}
       {!dropsExpiry.value && <Field label="TTL in seconds" text={ttl} />}
-      {(form.replaced?.expiresAt !== undefined || dropsExpiry.value) && (
+      {(form.expiresAt !== undefined || dropsExpiry.value) && (
         <label>
           <input
             type="checkbox"
@@ -209,7 +214,10 @@ function whyNotSaved({
   return isSame ? "Nothing differs from the stored entry." : undefined;
 }
 
-function questionOf(kind: string, { preview, replaced, edit, keyType }: EntryForm): string {
+function questionOf(
+  kind: string,
+  { preview, replaced, edit, keyType, expiresAt }: EntryForm,
+): string {
   const key = preview?.value?.key;
   const what = key === undefined ? "the value" : `the entry ${sanitize(key, 200)}`;
   let effect = `This creates ${what}${keyType === undefined ? "" : `, whose key is a ${keyType}`}.`;
@@ -217,7 +225,7 @@ function questionOf(kind: string, { preview, replaced, edit, keyType }: EntryFor
   else if (kind === "list" && key === undefined) effect = "This appends a value to the list.";
   let expiry = "It will never expire";
   if (typeof edit.ttlMs === "number") expiry = `It will expire in ${edit.ttlMs / 1_000} seconds`;
-  else if (edit.ttlMs === undefined && replaced?.expiresAt !== undefined)
-    expiry = `It still expires at ${formatDateTime(replaced.expiresAt)}`;
+  else if (edit.ttlMs === undefined && expiresAt !== undefined)
+    expiry = `It still expires at ${formatDateTime(expiresAt)}`;
   return `${effect} ${expiry}, and it is not checked against a schema.`;
 }

@@ -29,6 +29,8 @@ export interface EntryForm {
   readonly isOutdated: boolean;
   /** The entry that saving replaces, as the user has seen it. */
   readonly replaced: Entry;
+  /** The time of expiry that saving keeps. It is that of the entry as it is now, not as it was seen. */
+  readonly expiresAt: number | undefined;
   readonly edit: InputOf<"collection.set">;
   /** Why the form cannot be saved, as far as the page can tell without the server. */
   readonly problem: string | undefined;
@@ -111,6 +113,7 @@ export function useEntryForm(
     isOtherKey,
     isOutdated: isEditing.value && !isOtherKey && entry?.revision !== base.value?.revision,
     replaced,
+    expiresAt: replaced && entry?.expiresAt,
     edit,
     problem,
     preview: problem === undefined ? preview : undefined,

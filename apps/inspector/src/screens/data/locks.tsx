@@ -1,4 +1,6 @@
+import { type Signal, signal } from "@preact/signals";
 import { formatSpan } from "mosaik/internal";
+import { useEffect, useMemo } from "preact/hooks";
 import { nameIn } from "../../model/identity.ts";
 import { sanitize } from "../../model/sanitize.ts";
 import { ActionButton, DangerZone } from "../../parts/action-button.tsx";
@@ -60,6 +62,13 @@ export function Locks() {
     selected === "" ? { search: query, skip: parseCount(pageStart()) ?? 0 } : { name: selected };
   const list = useRead("lock.list", choice, { everyMs: 1_000 });
   const { locks: rows = [], skipped = 0, total = 0, unread = 0 } = list.value ?? {};
+  // A lock without a waiter goes with its lease, and takes along the button that would report the result.
+  const ended = useMemo(() => signal(""), [selected]);
+  const isHeld = rows.length > 0;
+  useEffect(() => {
+    if (isHeld) ended.value = "";
+  }, [isHeld]);
+  const noLock = selected === "" && query === "" ? "No lock is held" : "No such lock is held";
   return (
     <ScreenFrame
       title={selected === "" ? "Locks and elections" : sanitize(selected, 60)}
@@ -68,7 +77,7 @@ export function Locks() {
       <DataStatus of={list} />
       <SpaceNotices of={list.value} />
       {list.value && rows.length === 0 && unread === 0 && (
-        <Empty title={selected === "" && query === "" ? "No lock is held" : "No such lock is held"}>
+        <Empty title={ended.value || noLock}>
           A lock is listed only while a node holds it or waits for it.
         </Empty>
       )}
@@ -99,7 +108,7 @@ export function Locks() {
       {selected !== "" && rows.length > 0 && (
         <DangerZone>
           {rows.map((lock) => (
-            <EndLease key={`${lock.space} ${lock.kind}`} lock={lock} />
+            <EndLease key={`${lock.space} ${lock.kind}`} lock={lock} ended={ended} />
           ))}
         </DangerZone>
       )}
@@ -107,7 +116,8 @@ export function Locks() {
   );
 }
 
-function EndLease({ lock: { space, kind, name, holder } }: { readonly lock: Lock }) {
+function EndLease({ lock, ended }: { readonly lock: Lock; readonly ended: Signal<string> }) {
+  const { space, kind, name, holder } = lock;
   if (holder === undefined) return null;
   const { peer, token, leaseMs } = holder;
   const who = nameIn(view.value.snapshot, peer);
@@ -119,6 +129,8 @@ function EndLease({ lock: { space, kind, name, holder } }: { readonly lock: Lock
       disabledBecause={whyReadOnly.value}
       run={async () => {
         const { isEnded } = await change("lock.endLease", { space, kind, name, token });
+        if (isEnded)
+          ended.value = `The lease of ${who} was ended, and nobody holds the ${kind} now`;
         return isEnded ? `The lease of ${who} was ended.` : `${who} no longer held it.`;
       }}
     />

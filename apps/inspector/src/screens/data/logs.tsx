@@ -123,7 +123,7 @@ function DropLog({ log, groups }: { readonly log: Log; readonly groups: readonly
           whyReadOnly.value ?? (hasWorkers ? "Stop the workers of its groups first." : undefined)
         }
         run={async () => {
-          await change("collection.drop", { name });
+          await change("collection.drop", { name, seen: log.extent });
           go("logs");
         }}
       />

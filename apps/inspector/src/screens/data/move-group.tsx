@@ -6,7 +6,7 @@ import { countProblem, parseCount } from "../../parts/typed-number.ts";
 import { useRead } from "../../parts/use-read.ts";
 import { change, whyReadOnly } from "../../shell/server.ts";
 
-/** Moves a consumer group. The server says beforehand what that would discard. */
+/** Moves a consumer group. The server says beforehand what that would discard, and keeps to it. */
 export function MoveGroup({ log, group }: { readonly log: string; readonly group: string }) {
   const place = useSignal("first");
   const offset = useSignal("");
@@ -30,7 +30,8 @@ export function MoveGroup({ log, group }: { readonly log: string; readonly group
       question={effect?.notes.join(" ")}
       disabledBecause={whyReadOnly.value ?? whyNot()}
       run={async () => {
-        const { discarded } = await change("log.moveGroup", move);
+        if (effect === undefined) return; // The button is disabled until the effect is known.
+        const { discarded } = await change("log.moveGroup", { ...move, seen: effect.seen });
         return `Moved, and discarded ${formatCountOf(discarded, "event")}.`;
       }}
     >

@@ -1,4 +1,4 @@
-import { useSignal } from "@preact/signals";
+import { signal, useSignal } from "@preact/signals";
 import { sanitize } from "../../model/sanitize.ts";
 import { ActionButton, DangerZone } from "../../parts/action-button.tsx";
 import { formatCountOf } from "../../parts/format.ts";
@@ -20,8 +20,29 @@ export function hasEnded({ state }: Job): boolean {
   return state === "completed" || state === "failed" || state === "cancelled";
 }
 
+/** The job that this page has retried last, unless it has discarded something since. */
+const retried = signal<JobPlace | undefined>(undefined);
+
+/** True if the last thing that this page has done to a job was to retry it. */
+export function wasRetried({ queue, id }: JobPlace): boolean {
+  return retried.value?.queue === queue && retried.value.id === id;
+}
+
 async function changeJob(place: JobPlace, kind: InputOf<"job.change">["change"]): Promise<string> {
-  return (await change("job.change", { ...place, change: kind })) ? "" : tooLate;
+  if (!(await change("job.change", { ...place, change: kind }))) return tooLate;
+  if (kind === "retry") retried.value = place;
+  return "";
+}
+
+async function discard(
+  { place, job: { revision } }: Props,
+  kind: InputOf<"job.discard">["change"],
+  fromStep?: string,
+): Promise<string> {
+  if (!(await change("job.discard", { ...place, revision, change: kind, fromStep })))
+    return tooLate;
+  retried.value = undefined;
+  return "";
 }
 
 /** The action that helps a job on and discards nothing, if its state has such an action. */
@@ -55,7 +76,7 @@ export function JobDangerZone({ place, job }: Props) {
   const { state, stepCount, compensating, restart, mustRestart } = job;
   if (compensating && !hasEnded(job)) return null;
   const remove = async (): Promise<string> => {
-    const refusal = await changeJob(place, "remove");
+    const refusal = await discard({ place, job }, "remove");
     if (refusal === "") go("queues", { selected: place.queue, screenState: { tab: state } });
     return refusal;
   };
@@ -77,13 +98,14 @@ export function JobDangerZone({ place, job }: Props) {
         <ActionButton
           key="cancel"
           label="Cancel job"
+          question={`The job goes on until you confirm, and is cancelled wherever it is by then.${job.hasSuccessor ? " The replacement that waits for it is discarded too." : ""}`}
           discards={
             stepCount > 0
               ? "its open waits, its unfinished children and the work of every step that has a compensation"
               : work
           }
           disabledBecause={whyReadOnly.value}
-          run={() => changeJob(place, "cancel")}
+          run={() => discard({ place, job }, "cancel")}
         />
       )}
     </DangerZone>
@@ -91,7 +113,8 @@ export function JobDangerZone({ place, job }: Props) {
 }
 
 /** Starts a workflow over, from its beginning or from a step. */
-function RestartJob({ place, job: { restart, mustRestart } }: Props) {
+function RestartJob({ place, job }: Props) {
+  const { restart, mustRestart } = job;
   const chosen = useSignal("");
   const at = mustRestart ? -1 : restart.points.indexOf(chosen.value);
   const fromStep = at < 0 ? undefined : chosen.value;
@@ -104,7 +127,7 @@ function RestartJob({ place, job: { restart, mustRestart } }: Props) {
       question="The discarded steps run again with new idempotency keys, so a payment among them is made again."
       discards={count === 0 ? "its progress" : `${formatCountOf(count, "step")}: ${listed}`}
       disabledBecause={whyReadOnly.value}
-      run={async () => ((await change("job.restart", { ...place, fromStep })) ? "" : tooLate)}
+      run={() => discard({ place, job }, "restart", fromStep)}
     >
       {!mustRestart && (
         <select

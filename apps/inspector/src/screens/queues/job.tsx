@@ -11,7 +11,7 @@ import { ValueText } from "../../parts/value-text.tsx";
 import type { OutputOf } from "../../shell/server.ts";
 import { DataStatus } from "../data/states.tsx";
 import { ErrorView, FoldedError, Message } from "./errors.tsx";
-import { HelpJob, hasEnded, JobDangerZone } from "./job-actions.tsx";
+import { HelpJob, hasEnded, JobDangerZone, wasRetried } from "./job-actions.tsx";
 import { JobLink, type JobPlace, QueueLink, State } from "./links.tsx";
 import { ListLink } from "./queue.tsx";
 import { Signals } from "./signals.tsx";
@@ -39,11 +39,7 @@ export function JobScreen(place: JobPlace) {
       tools={job && <HelpJob place={place} job={job} />}
     >
       <DataStatus of={read} />
-      {job === null && (
-        <Empty title="The queue has no such job">
-          It was never added, or it has been removed by hand or by the retention.
-        </Empty>
-      )}
+      {job === null && <Missing {...place} />}
       {job && (
         <>
           <Facts queue={queue} job={job} />
@@ -87,6 +83,29 @@ export function JobScreen(place: JobPlace) {
         </>
       )}
     </ScreenFrame>
+  );
+}
+
+/** Why there is no job to show. A consumer group forgets an event as soon as it has handled it. */
+function Missing(place: JobPlace) {
+  if (parseGroupName(place.queue) === undefined) {
+    return (
+      <Empty title="The queue has no such job">
+        It was never added, or it has been removed by hand or by the retention.
+      </Empty>
+    );
+  }
+  if (wasRetried(place)) {
+    return (
+      <Empty title="The event was handled">
+        It is no longer a dead letter, and a consumer group keeps no record of a handled event.
+      </Empty>
+    );
+  }
+  return (
+    <Empty title="The group does not hold this event">
+      It was handled, skipped or discarded, or its turn has not come yet.
+    </Empty>
   );
 }
 

@@ -201,7 +201,11 @@ function Contents({ queue, report }: { readonly queue: string; readonly report: 
             label="Drop this queue"
             discards={`the queue with its ${formatCountOf(jobCount, "job")} and ${formatCountOf(counts.schedules, "schedule")}`}
             disabledBecause={whyReadOnly.value}
-            run={() => change("collection.drop", { name: queue }).then(() => go("queues"))}
+            run={() =>
+              change("collection.drop", { name: queue, seen: report.extent }).then(() =>
+                go("queues"),
+              )
+            }
           />
         )}
       </DangerZone>

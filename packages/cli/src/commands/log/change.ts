@@ -55,7 +55,9 @@ export async function moveConsumerGroup(
     if (effect === undefined) throw new CliError("NOT_FOUND", `'${group}' has just been deleted`);
     const { nextOffset, discards = "no event", notes } = effect;
     if (typeof to === "number" && to > nextOffset) throw noOffset(log, to, nextOffset);
-    const effects = [`It discards ${discards}.`, ...notes].join(" ").replace(/\.$/, "");
+    const later =
+      to === "latest" ? ["Events that arrive before you confirm are discarded too."] : [];
+    const effects = [`It discards ${discards}.`, ...notes, ...later].join(" ").replace(/\.$/, "");
     await confirm(environment, options, `move '${group}' to ${to}? ${effects}`);
     const start = typeof to === "number" ? { offset: to } : to;
     const move = await opened.consumerGroup(group).seek(start, { signal: session.deadline });

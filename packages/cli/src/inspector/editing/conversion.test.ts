@@ -5,7 +5,7 @@ import { type AnyNode, parseExpressionAt } from "acorn";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { keyToSave, textToEdit, valueToSave } from "./conversion.ts";
-import { compareValues } from "./differences.ts";
+import { compareKeyTypes, compareValues } from "./differences.ts";
 import { typeOf, writeLiteral } from "./write-literal.ts";
 
 const runs = {
@@ -225,4 +225,21 @@ it("tells insertions and moves from changes, and names types that differ", () =>
       { path: "value.rows[0].id", change: "string, where the others have bigint" },
     ],
   });
+});
+
+it.each([
+  [["cy", [4, true]], []],
+  [["cy", ["4", true]], ["key[1][0]: string, where the others have number"]],
+  [
+    ["cy", [true, 4]],
+    [
+      "key[1][0]: boolean, where the others have number",
+      "key[1][1]: number, where the others have boolean",
+    ],
+  ],
+  [["cy", [4]], ["key[1]: a tuple of 1, where the others have a tuple of 2"]],
+  [["dan"], ["key: a tuple of 1, where the others have a tuple of 2"]],
+])("the types of the key %j are compared at every depth", (key, changes) => {
+  const found = compareKeyTypes(key, [["ann", [1, false]]]);
+  expect(found.map(({ path, change }) => `${path}: ${change}`)).toEqual(changes);
 });

@@ -36,6 +36,30 @@ export function compareNewValue(value: unknown, neighbours: readonly unknown[]):
   return found;
 }
 
+/** Compares the types of a new key with those of other keys. The parts of a tuple are compared by their position. */
+export function compareKeyTypes(
+  key: unknown,
+  others: readonly unknown[],
+  path = "key",
+): Difference[] {
+  const typeOfKey = (one: unknown): string =>
+    Array.isArray(one) ? `a tuple of ${one.length}` : typeOf(one);
+  const type = typeOfKey(key);
+  const alike = others.filter((other) => typeOfKey(other) === type);
+  if (alike.length === 0) {
+    const types = [...new Set(others.map(typeOfKey))].join(", ");
+    return others.length === 0 ? [] : [{ path, change: `${type}, where the others have ${types}` }];
+  }
+  const tuples = alike.map(itemsOf);
+  return itemsOf(key).flatMap((part, at) =>
+    compareKeyTypes(
+      part,
+      tuples.map((tuple) => tuple[at]),
+      `${path}[${at}]`,
+    ),
+  );
+}
+
 function compare(found: Comparison, path: string, before: unknown, after: unknown): void {
   const [oldText, newText] = [line(before), line(after)];
   if (oldText === newText) return;

@@ -3,13 +3,21 @@ import {
   keyTypes,
   OpaqueValue,
   type Opened,
+  parseKey,
   readEntries,
   readKeyTypes,
+  readTupleKeys,
   storedCodec,
 } from "@mosaik/store/internal";
 import * as v from "valibot";
 import { keyToSave, textToEdit, valueToSave } from "./conversion.ts";
-import { type Comparison, compareNewValue, compareValues, type Difference } from "./differences.ts";
+import {
+  type Comparison,
+  compareKeyTypes,
+  compareNewValue,
+  compareValues,
+  type Difference,
+} from "./differences.ts";
 import { readLiteral } from "./read-literal.ts";
 
 /** The most differences that a confirmation lists. It lists every change of a type. */
@@ -109,6 +117,10 @@ export async function previewOf(
         path: "key",
         change: `${keyType}, where the others have ${types.join(", ")}`,
       });
+    else if (key !== undefined && keyType === "tuple" && types.length > 0)
+      typeChanges.unshift(
+        ...compareKeyTypes(parseKey(key), await readTupleKeys(opened, { signal })),
+      );
   }
   const unlisted = differences.splice(differencesMax).length;
   return { key, isTaken: false, differences, unlisted, typeChanges };

@@ -4,7 +4,8 @@ import {
   browseEntries,
   changeIfUnchanged,
   describeCollection,
-  dropByName,
+  describeWithExtent,
+  dropAsSeen,
   findByName,
   keyTypeOf,
   type Opened,
@@ -23,6 +24,7 @@ import { textToEdit } from "../editing/conversion.ts";
 import { editOf, entryForm, previewOf } from "../editing/plan.ts";
 import { defineMutation, defineQuery } from "../procedure.ts";
 import { showValue } from "../show-value.ts";
+import { seenExtent } from "./extent.ts";
 import { listMatching } from "./inventory.ts";
 import { reachSpaces } from "./spaces.ts";
 
@@ -61,7 +63,7 @@ export const collectionProcedures = {
   "collection.describe": defineQuery(
     v.object({ name }),
     async ({ name }, { node, signal }) => {
-      const found = await describeCollection(node.data, name, { signal });
+      const found = await describeWithExtent(node.data, name, { signal });
       return { collection: found && hasEntries(found) ? found : undefined };
     },
     "list",
@@ -125,17 +127,20 @@ export const collectionProcedures = {
     },
   ),
   /** It also drops a queue or an event log. */
-  "collection.drop": defineMutation(v.object({ name }), async ({ name }, context) => {
-    const { node, signal } = context;
-    const { spaces } = await reachSpaces(context);
-    const found = await Promise.all(
-      spaces.map((space) => findByName(node.data.client, name, { space, signal })),
-    );
-    const [space, other] = spaces.filter((_, at) => found[at] !== undefined);
-    if (other !== undefined) {
-      const message = `"${name}" is in the spaces "${space}" and "${other}", so nothing was dropped; choose one: mosaik collections drop --space SPACE ${quoteArguments(name)}`;
-      throw new MosaikError("REJECTED", message);
-    }
-    return { isChanged: await dropByName(node.data, name, { space, signal }) };
-  }),
+  "collection.drop": defineMutation(
+    v.object({ name, seen: seenExtent }),
+    async ({ name, seen }, context) => {
+      const { node, signal } = context;
+      const { spaces } = await reachSpaces(context);
+      const found = await Promise.all(
+        spaces.map((space) => findByName(node.data.client, name, { space, signal })),
+      );
+      const [space, other] = spaces.filter((_, at) => found[at] !== undefined);
+      if (other !== undefined) {
+        const message = `"${name}" is in the spaces "${space}" and "${other}", so nothing was dropped; choose one: mosaik collections drop --space SPACE ${quoteArguments(name)}`;
+        throw new MosaikError("REJECTED", message);
+      }
+      return { isChanged: await dropAsSeen(node.data, name, seen, { space, signal }) };
+    },
+  ),
 };

@@ -1,12 +1,18 @@
 import { MosaikError } from "@mosaik/primitives";
-import { type ErrorChain, parseErrorChain, parseValue } from "@mosaik/store/internal";
+import {
+  changeJobAsSeen,
+  type ErrorChain,
+  parseErrorChain,
+  parseValue,
+  revisionOfJob,
+} from "@mosaik/store/internal";
 import type { JobStep } from "mosaik";
 import { signalsOf } from "mosaik/internal";
 import * as v from "valibot";
 import { firstLineOf } from "../../output/text.ts";
 import { defineMutation, defineQuery } from "../procedure.ts";
 import { type ShownValue, showValue } from "../show-value.ts";
-import { openQueue, waitsAmong } from "./queues.ts";
+import { abandonWaits, openQueue, waitsAmong } from "./queues.ts";
 
 /** The most characters of a value that the page keeps reading, and of a value that the user has asked to see in full. */
 const valueLengthMax = 4_000;
@@ -32,13 +38,14 @@ export const jobProcedures = {
   "job.get": defineQuery(v.object(place), async ({ queue: name, id }, context) => {
     const options = { signal: context.signal };
     const queue = await openQueue(context, name);
-    const [job, attempts, log, steps] = await Promise.all([
+    const [job, attempts, log, stored] = await Promise.all([
       queue.get(id, options),
       queue.attempts(id, options),
       queue.logs(id, options),
       queue.steps(id, options),
     ]);
     if (job === undefined) return null;
+    const steps = abandonWaits(stored, job);
     const { value, result, progress, error: _, ...facts } = job;
     const show = (part: unknown) =>
       part === undefined ? undefined : showValue(part, valueLengthMax);
@@ -50,6 +57,7 @@ export const jobProcedures = {
     const lastError = failing?.state === "waiting" ? failing.errorStack : job.errorStack;
     return {
       ...facts,
+      revision: revisionOfJob(job),
       value: showValue(value, valueLengthMax),
       result: show(result),
       progress: show(progress),
@@ -91,8 +99,13 @@ export const jobProcedures = {
       start: v.pipe(v.number(), v.integer(), v.minValue(0)),
     }),
     async ({ queue, id, earlier, start }, context) => {
-      const options = { earlier, signal: context.signal };
-      const all = await (await openQueue(context, queue)).steps(id, options);
+      const { signal } = context;
+      const handle = await openQueue(context, queue);
+      const [job, stored] = await Promise.all([
+        handle.get(id, { signal }),
+        handle.steps(id, { earlier, signal }),
+      ]);
+      const all = abandonWaits(stored, job);
       const end = start + stepsPerPage;
       const steps = all.slice(start, end).map(
         (step): ShownStep => ({
@@ -107,17 +120,20 @@ export const jobProcedures = {
 
   /** Returns false if the job is no longer in a state that allows the change. */
   "job.change": defineMutation(
-    v.object({ ...place, change: v.picklist(["retry", "promote", "cancel", "remove"]) }),
+    v.object({ ...place, change: v.picklist(["retry", "promote"]) }),
     async ({ queue, id, change }, context) =>
       Boolean(await (await openQueue(context, queue))[change](id, { signal: context.signal })),
   ),
 
-  "job.restart": defineMutation(
-    v.object({ ...place, fromStep: v.optional(v.string()) }),
-    async ({ queue, id, fromStep }, context) => {
-      const options = { fromStep, signal: context.signal };
-      return (await (await openQueue(context, queue)).restart(id, options)) !== undefined;
-    },
+  /** Returns false if the job no longer has the `revision` that the user has seen. */
+  "job.discard": defineMutation(
+    v.object({
+      ...place,
+      revision: v.string(),
+      change: v.picklist(["cancel", "remove", "restart"]),
+      fromStep: v.optional(v.string()),
+    }),
+    (seen, { node, signal }) => changeJobAsSeen(node.data, seen, { signal }),
   ),
 
   /** `value` is JSON or superjson, and is empty for a signal without a value. */

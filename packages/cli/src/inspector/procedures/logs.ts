@@ -1,9 +1,16 @@
-import type { CollectionReport, ConsumerGroupReport } from "@mosaik/store/internal";
-import { openLogByName } from "@mosaik/store/internal";
+import type { CollectionReport, ConsumerGroupReport, Extent } from "@mosaik/store/internal";
+import {
+  describeCollection,
+  dropAsSeen,
+  extentOf,
+  moveAsSeen,
+  openLogByName,
+} from "@mosaik/store/internal";
 import * as v from "valibot";
 import { readMoveEffect } from "../../network/move-effect.ts";
 import { defineMutation, defineQuery } from "../procedure.ts";
 import { showValue } from "../show-value.ts";
+import { seenExtent } from "./extent.ts";
 import { listMatching } from "./inventory.ts";
 
 const eventsPerPage = 25;
@@ -15,10 +22,11 @@ const log = v.string();
 const group = v.string();
 const offset = v.pipe(v.number("an offset must be a number"), v.safeInteger(), v.minValue(0));
 const move = v.object({ log, group, to: v.union([v.picklist(["first", "latest"]), offset]) });
+const seenMove = v.object({ from: offset, to: offset, discarded: offset, revived: offset });
 
 /** An event log with its size. */
 type LogListItem = Pick<CollectionReport, "name" | "space" | "bytes"> &
-  NonNullable<CollectionReport["log"]>;
+  NonNullable<CollectionReport["log"]> & { readonly extent: Extent };
 
 /** Event logs, their events and their consumer groups. Dead letters are the failed jobs of the queue `LOG#GROUP`. */
 export const logProcedures = {
@@ -37,10 +45,15 @@ export const logProcedures = {
         only.log ?? search.split(" ")[0],
       );
       const logs: LogListItem[] = [];
-      const groups: (ConsumerGroupReport & { readonly isPaused: boolean })[] = [];
+      const groups: (ConsumerGroupReport & {
+        readonly isPaused: boolean;
+        readonly extent: Extent;
+      })[] = [];
       for (const { name, space, bytes, log, group, queue } of reports) {
-        if (log !== undefined) logs.push({ name, space, bytes, ...log });
-        if (group !== undefined) groups.push({ ...group, isPaused: queue?.mode === "paused" });
+        const extent = extentOf({ ...(log && { log }), ...(group && { group }), queue });
+        if (log !== undefined) logs.push({ name, space, bytes, ...log, extent });
+        if (group !== undefined)
+          groups.push({ ...group, isPaused: queue?.mode === "paused", extent });
       }
       return { logs, groups, hasMore: isCut, silentSpaces };
     },
@@ -80,20 +93,23 @@ export const logProcedures = {
     }
     return { value: undefined };
   }),
-  /** What `log.moveGroup` would do now. */
-  "log.moveEffect": defineQuery(move, (input, { node, signal }) =>
-    readMoveEffect(node.data, input, signal),
-  ),
-  "log.moveGroup": defineMutation(move, async ({ log, group, to }, { node, signal }) => {
-    const handle = await openLogByName(node.data, log, { signal });
-    const start = typeof to === "number" ? { offset: to } : to;
-    return handle.consumerGroup(group).seek(start, { signal });
+  /** What `log.moveGroup` would do now. `seen` binds the move to that. */
+  "log.moveEffect": defineQuery(move, async (input, { node, signal }) => {
+    // The group is described first, so that no dead letter is retried unnoticed between the two reads.
+    const report = await describeCollection(node.data, `${input.log}#${input.group}`, { signal });
+    const { revived = 0 } = extentOf(report ?? {});
+    const effect = await readMoveEffect(node.data, input, signal);
+    return effect && { ...effect, seen: { ...effect.span, revived } };
   }),
+  "log.moveGroup": defineMutation(
+    v.object({ ...move.entries, seen: seenMove }),
+    async ({ seen, ...input }, { node, signal }) => ({
+      discarded: await moveAsSeen(node.data, input, seen, { signal }),
+    }),
+  ),
   "log.deleteGroup": defineMutation(
-    v.object({ log, group }),
-    async ({ log, group }, { node, signal }) => {
-      const handle = await openLogByName(node.data, log, { signal });
-      await handle.consumerGroup(group).delete({ signal });
-    },
+    v.object({ log, group, seen: seenExtent }),
+    ({ log, group, seen }, { node, signal }) =>
+      dropAsSeen(node.data, `${log}#${group}`, seen, { signal }),
   ),
 };

@@ -2,6 +2,7 @@ import { isMosaikError } from "@mosaik/primitives";
 import {
   defaultSpace,
   describeCollection,
+  extentOf,
   itemLimits,
   jobStates,
   type NamedQueue,
@@ -11,7 +12,7 @@ import {
   parseGroupName,
   sampleTimeline,
 } from "@mosaik/store/internal";
-import type { JobStep, QueueMinute } from "mosaik";
+import type { JobStatus, JobStep, QueueMinute } from "mosaik";
 import { isErrorOutdated } from "mosaik/internal";
 import * as v from "valibot";
 import { checkSchedules } from "../../network/schedule-trouble.ts";
@@ -132,7 +133,8 @@ export const queueProcedures = {
       ]);
       const check = { data: context.node.data, space: report?.space ?? defaultSpace, signal };
       const schedules = { ...stored, schedules: await checkSchedules(stored.schedules, check) };
-      return { space: report?.space, status, activity, workers, schedules };
+      const extent = extentOf({ queue: status });
+      return { space: report?.space, status, extent, activity, workers, schedules };
     },
     "list",
   ),
@@ -161,7 +163,7 @@ export const queueProcedures = {
         reverse: hasEnded || "failure" in filter || "key" in filter,
         signal: context.signal,
       });
-      const sleeping = page.jobs.filter(({ state }) => state === "sleeping").map(({ id }) => id);
+      const sleeping = page.jobs.filter(({ state }) => state === "sleeping");
       const waiting = await readWaits(context, name, sleeping);
       const jobs = page.jobs.map((job) => {
         const { id, state, key, at, attempt, value, declineReason } = job;
@@ -233,6 +235,19 @@ export const queueProcedures = {
   ),
 };
 
+/** A job that undoes its steps no longer waits for a signal or a time, although the records of those waits stay open. */
+export function abandonWaits(
+  steps: readonly JobStep[],
+  job: Pick<JobStatus, "compensating"> | undefined,
+): readonly JobStep[] {
+  if (!job?.compensating) return steps;
+  return steps.map((step) =>
+    step.state === "waiting" && (step.kind === "signal" || step.kind === "sleep")
+      ? { ...step, state: "abandoned", dueAt: undefined }
+      : step,
+  );
+}
+
 /** The latest waits among the steps of a sleeping job. `isCut` says that it may have others. */
 export function waitsAmong(steps: readonly JobStep[], isCut = false) {
   const waits = steps
@@ -243,17 +258,21 @@ export function waitsAmong(steps: readonly JobStep[], isCut = false) {
 }
 
 /** The waits of sleeping jobs by their ids. Each job costs one read, however many steps it has. */
-async function readWaits({ node, signal }: ProcedureContext, name: string, ids: readonly string[]) {
-  if (ids.length === 0) return new Map<string, never>();
+async function readWaits(
+  { node, signal }: ProcedureContext,
+  name: string,
+  jobs: readonly JobStatus[],
+) {
+  if (jobs.length === 0) return new Map<string, never>();
   const { client, codec } = await openByName(node.data, name, { signal });
-  const entries = ids.map(async (id) => {
+  const entries = jobs.map(async (job) => {
     const { steps, isCut } = await sampleTimeline(
       client,
       { name, kind: "queue", codec },
-      id,
+      job.id,
       signal,
     );
-    return [id, waitsAmong(steps, isCut)] as const;
+    return [job.id, waitsAmong(abandonWaits(steps, job), isCut)] as const;
   });
   return new Map(await Promise.all(entries));
 }

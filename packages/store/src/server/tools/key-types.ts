@@ -3,7 +3,9 @@ import { RemoteTable } from "../../collections/collection/remote-table.ts";
 import { itemPrefix } from "../../collections/priority-queue/operations.ts";
 import { readPage } from "../../engine/common-operations.ts";
 import { type CollectionKey, encodeKey } from "../../engine/encoding/key-format.ts";
+import { parseKey } from "../../engine/encoding/text.ts";
 import { prefixRange } from "../../engine/table.ts";
+import { readEntries } from "./entries.ts";
 import type { Opened } from "./open.ts";
 
 /** The types that a key can have. */
@@ -37,4 +39,14 @@ export async function readKeyTypes(opened: Opened, options?: WaitOptions): Promi
     }),
   );
   return [...new Set(found.flat())];
+}
+
+/** The first keys of a collection that are tuples, as many as one page has. */
+export async function readTupleKeys(
+  opened: Opened,
+  options?: WaitOptions,
+): Promise<CollectionKey[]> {
+  const storedPrefix = encodeKey([]).charAt(0);
+  const { entries } = await readEntries(opened, { storedPrefix, signal: options?.signal });
+  return entries.flatMap(({ key }) => (key === undefined ? [] : [parseKey(key)]));
 }
