@@ -39,7 +39,7 @@ function watch(
     const facts: Fact[] = [];
     for (const handler of handlers) {
       const { peer, phaseMs } = handler;
-      if (peer === "ann" && at === leavesAtMs) facts.push({ at, kind: "left", peer });
+      if (peer === "ann" && at === leavesAtMs) facts.push({ at, kind: "left", peer, reason: "" });
       if (peer === "ann" && at >= leavesAtMs) continue;
       if (handlerAt(at) === peer) handler.calls++;
       if ((at + phaseMs) % (1_000 * pace) === 0) facts.push(served(peer, at, handler.calls));

@@ -118,7 +118,7 @@ it("a steady flow that two nodes share has its rate on every screen, and can be 
   const before = await ask("call");
   /**
    * Expects that some figures stay at the rate that the programs count. A machine that stalls does change the rate for
-   * a moment, so the time begins anew then. Rates with spans of their own are wrong in every turn of the handlers.
+   * a moment, so the time begins anew then. Rates with spans of their own go wrong when the caller changes handlers.
    */
   async function expectSteady(
     forMs: number,

@@ -1,6 +1,6 @@
 // The flow of "Get started" with five readings a second. It writes a line with its seeds, and answers each line with its
-// own counts. After `call`, the sensor also makes five calls a second to the two converters, which take turns of seven
-// seconds. After `throw`, both converters throw on every call.
+// own counts. After `call`, the sensor also makes five calls a second to the two converters.
+// After `throw`, both converters throw on every call.
 
 import { createInterface } from "node:readline";
 import { silentLogger } from "@mosaik/primitives";
@@ -47,11 +47,7 @@ function startCalls(): void {
       return number;
     });
   }
-  fiveTimesASecond((count) => {
-    const turn = converters[Math.floor(count / 35) % 2];
-    const rule = isThrowing ? {} : { peers: ({ id }: { id: unknown }) => id === turn?.id };
-    sensor.functions.call(Price, count, rule).catch(() => {});
-  });
+  fiveTimesASecond((count) => sensor.functions.call(Price, count).catch(() => {}));
 }
 
 process.stdout.write(`${JSON.stringify({ seeds: sensor.addresses })}\n`);
