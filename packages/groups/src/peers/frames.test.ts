@@ -255,7 +255,7 @@ it("gives the buffer of an append to its last command, and not to a configuratio
   const position = { prevIndex: 0, prevTerm: 0, commit: 0, answered: true };
   const message = { kind: "append", instance: own, term: 1, entries, ...position } as const;
   const received = adoptBytes(new Uint8Array(encodeFrame({ kind: "raft", message })));
-  const [frame] = decodeFrames(received, 1) as [{ message: typeof message }];
+  const [frame] = decodeFrames(received, 1) as unknown as [{ message: typeof message }];
   const [command, last] = frame.message.entries;
   expect([ownsBytes(command.data), ownsBytes(last.data)]).toEqual([true, false]);
   freeBytes(noData); // as any member does when an earlier configuration leaves its log
