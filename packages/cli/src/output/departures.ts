@@ -1,11 +1,13 @@
 import type { Clock, Timer } from "@mosaik/primitives";
 import type { DiagnosticEvent } from "@mosaik/transport";
-import { formatAddress } from "@mosaik/transport/internal";
+import { formatAddress, peerOfAddress } from "@mosaik/transport/internal";
 
 /** How long a report waits for the departure that would explain it, in milliseconds. */
 const holdMs = 10_000;
 /** How much earlier than the first report that arrives another node may have noticed the same failure, in milliseconds. */
 const noticeMs = 60_000;
+/** How long after a node's return others may still report the failure of a dial that they began before it, in milliseconds. */
+const lateDialMs = 5_000;
 /** The number of absences and of addresses that are remembered, and of reports that wait. */
 const keptMax = 4_096;
 
@@ -26,6 +28,13 @@ interface Absence {
   returnedAt: number;
 }
 
+/** The peer that has an address, since when the command knows that, and the peer that had the address before. */
+interface Owner {
+  readonly peer: string;
+  readonly since: number;
+  readonly former: string | undefined;
+}
+
 /** A report that may turn out to follow from the departure of `peer`. */
 interface HeldReport {
   readonly peer: string;
@@ -42,7 +51,7 @@ export class DepartureFilter implements Disposable {
   readonly #clock: Clock;
   readonly #absences: Absence[] = [];
   readonly #held = new Set<HeldReport>();
-  readonly #owners = new Map<string, string>();
+  readonly #owners = new Map<string, Owner>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -50,7 +59,10 @@ export class DepartureFilter implements Disposable {
 
   /** Notes whose addresses these are now, because a failed dial may name only the address. */
   learnAddresses(peer: string, addresses: readonly string[]): void {
-    for (const address of addresses) this.#owners.set(formatAddress(address), peer);
+    for (const address of addresses.map(formatAddress)) {
+      const former = this.#owners.get(address)?.peer;
+      if (former !== peer) this.#owners.set(address, { peer, since: this.#clock.now(), former });
+    }
     for (const oldest of this.#owners.keys()) {
       if (this.#owners.size <= keptMax) break;
       this.#owners.delete(oldest);
@@ -72,7 +84,8 @@ export class DepartureFilter implements Disposable {
         if (absence.reporters.has(reporter) && at >= absence.at) absence.returnedAt = at;
     }
     const peer = this.#otherNodeOf(event);
-    if (peer !== undefined && this.#absencesOf(peer, at).length > 0) return;
+    const lateMs = name === "dial.failed" ? lateDialMs : 0;
+    if (peer !== undefined && this.#absencesOf(peer, at, lateMs).length > 0) return;
     if (peer === undefined || this.#held.size >= keptMax) print();
     else this.#hold(peer, at, print);
   }
@@ -97,16 +110,19 @@ export class DepartureFilter implements Disposable {
     return true;
   }
 
-  #absencesOf(peer: string, at: number): Absence[] {
+  #absencesOf(peer: string, at: number, lateMs = 0): Absence[] {
     return this.#absences.filter(
-      (one) => one.peer === peer && at >= one.at - noticeMs && at < one.returnedAt,
+      (one) => one.peer === peer && at >= one.at - noticeMs && at < one.returnedAt + lateMs,
     );
   }
 
-  #otherNodeOf({ name, facts }: Report): string | undefined {
+  #otherNodeOf({ name, at, facts }: Report): string | undefined {
     const other = facts[otherNodes.get(name) ?? ""];
     if (typeof other !== "string" || facts["reason"] === "idle") return undefined;
-    return /[0-9a-f]{64}/.exec(other)?.[0] ?? this.#owners.get(formatAddress(other));
+    const owner = this.#owners.get(formatAddress(other));
+    const isLate = owner !== undefined && at.getTime() < owner.since + lateDialMs;
+    const named = /[0-9a-f]{64}/.exec(other)?.[0] ?? peerOfAddress(other);
+    return named ?? (isLate ? owner.former : undefined) ?? owner?.peer;
   }
 
   #hold(peer: string, at: number, print: () => void): void {
