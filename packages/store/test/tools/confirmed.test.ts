@@ -156,6 +156,16 @@ describe("a confirmed drop", () => {
       expect(runs).toBeLessThan(100);
     }));
 
+  it("spares a queue with a schedule that was not seen", () =>
+    withLog({}, async (_log, _cluster, node) => {
+      const queue = await node.open(Jobs);
+      await queue.schedule("yearly", "0 0 29 2 *", 1);
+      const seen = (await describeWithExtent(node.data, "jobs"))?.extent;
+      const dropWith = (schedules: number) => dropAsSeen(node.data, "jobs", { ...seen, schedules });
+      await expect(dropWith(0)).rejects.toThrow("has got another schedule");
+      expect(await dropWith(1)).toBe(true);
+    }));
+
   it("spares a queue with a new job, and a log with a new event, but not a group that merely lags more", () =>
     withLog({}, async (log, cluster, node) => {
       const queue = await node.open(Jobs);

@@ -199,7 +199,7 @@ function Contents({ queue, report }: { readonly queue: string; readonly report: 
         {parseGroupName(queue) === undefined && (
           <ActionButton
             label="Drop this queue"
-            discards={`the queue with its ${formatCountOf(jobCount, "job")} and ${formatCountOf(counts.schedules, "schedule")}`}
+            discards={`the queue with its ${formatCountOf(jobCount, "job")} and ${report.schedules.isCut ? "more than " : ""}${formatCountOf(counts.schedules, "schedule")}`}
             disabledBecause={whyReadOnly.value}
             run={() =>
               change("collection.drop", { name: queue, seen: report.extent }).then(() =>

@@ -133,7 +133,9 @@ export const queueProcedures = {
       ]);
       const check = { data: context.node.data, space: report?.space ?? defaultSpace, signal };
       const schedules = { ...stored, schedules: await checkSchedules(stored.schedules, check) };
-      const extent = extentOf({ queue: status });
+      // The page lists only the first schedules of a queue that has very many.
+      const listed = !stored.isCut && { schedules: stored.schedules.length };
+      const extent = { ...extentOf({ queue: status }), ...listed };
       return { space: report?.space, status, extent, activity, workers, schedules };
     },
     "list",

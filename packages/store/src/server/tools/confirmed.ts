@@ -49,6 +49,7 @@ const growth = {
   events: "has got more events",
   groups: "has got another consumer group",
   jobs: "has got more jobs",
+  schedules: "has got another schedule",
   failed: "has got more dead letters",
   revived: "has had dead letters retried or removed",
   rewound: "has been moved back",
@@ -98,7 +99,8 @@ export async function describeWithExtent(
 
 /**
  * Drops a collection, a queue, an event log or a consumer group, and returns whether it was there. Of a collection with
- * more than `checkedEntriesMax` stored entries, only the size is compared.
+ * more than `checkedEntriesMax` stored entries, only the size is compared. The schedules of a queue are counted if
+ * `seen` has their number. They are stored apart from the queue, so one that is added within the last round trip is missed.
  *
  * @throws `REJECTED` if it has grown beyond the extent that was `seen`. Nothing is changed then.
  */
@@ -131,6 +133,12 @@ export async function dropAsSeen(
     }
     const report = await describeCollection(data, name, options);
     if (report === undefined) return undefined;
+    if (seen.schedules !== undefined && report.kind === "queue") {
+      const queue = await openQueueByName(data, name, options);
+      let left = seen.schedules;
+      for await (const _ of queue.schedules({ signal: options?.signal }))
+        if (--left < 0) throw refuse("schedules");
+    }
     const now: Extent = isQueueOrLog(found) ? extentOf(report) : { entries: report.size };
     const marks = Object.keys(now) as (keyof Extent)[]; // an extent has no other keys
     const risen = marks.find((mark) => (now[mark] ?? 0) > (seen[mark] ?? -Infinity));
