@@ -24,11 +24,17 @@ export function prefixesOfSearch(typed: string): Key[] {
     .sort();
 }
 
+/** Takes off an escape that is still being typed, such as `\` or `\u00`. */
+function withoutOpenEscape(text: string): string {
+  return text.replace(/\\(?:u[\da-fA-F]{0,3})?$|(\\.)/g, "$1");
+}
+
 /** Closes what the text has left open, and takes the byte of each added quote and bracket off the encoded key again. */
 function printedPrefix(text: string): Key | undefined {
   for (let tuples = 0; tuples <= openTuplesMax; tuples++) {
     for (const quote of ["", '"']) {
-      const start = quote === "" && tuples > 0 ? text.replace(/,$/, "") : text;
+      const inner = tuples > 0 ? text.replace(/,$/, "") : text;
+      const start = quote === "" ? inner : withoutOpenEscape(text);
       const closed = start + quote + "]".repeat(tuples);
       let key: CollectionKey;
       try {
