@@ -1,5 +1,6 @@
 import { DismissAction } from "@mosaik/discovery/internal";
 import type { DiagnosticsClient } from "@mosaik/transport";
+import { noticeMs } from "./config.ts";
 import { findDismissed, type Witness } from "./snapshot/disappeared.ts";
 
 /**
@@ -17,7 +18,12 @@ export async function adoptDismissals(
 ): Promise<void> {
   const reported = Object.entries(own.disappeared ?? {}).filter(([, one]) => !one.dismissed);
   if (reported.length === 0) return;
-  const dismissed = findDismissed([own, ...others]);
+  // A node that was never connected to a peer has no sign of life from it, but knows that it ran until shortly before
+  // it was missed. An older dismissal is that of an earlier disappearance.
+  const dated = Object.entries(own.disappeared ?? {}).map(
+    ([peer, one]) => [peer, { ...one, aliveAt: one.aliveAt ?? one.at - noticeMs }] as const,
+  );
+  const dismissed = findDismissed([{ ...own, disappeared: Object.fromEntries(dated) }, ...others]);
   for (const [peer] of reported)
     if (dismissed.has(peer)) await client.act(DismissAction, { peer }, { signal });
 }
