@@ -1,4 +1,7 @@
+import { discovery } from "@mosaik/discovery";
+import { downloadSnapshot, groups, uploadSnapshot } from "@mosaik/groups";
 import { PermanentError } from "@mosaik/primitives";
+import { diagnostics } from "@mosaik/transport";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { defineList, defineMap } from "../../src/index.ts";
@@ -7,12 +10,14 @@ import {
   describeWithExtent,
   dropAsSeen,
   moveAsSeen,
+  moveData,
   openByName,
   previewSeek,
   revisionOfJob,
+  wiredDataNode,
 } from "../../src/internal.ts";
 import { defineQueue } from "../../src/jobs/index.ts";
-import type { Client, Cluster } from "../cluster.ts";
+import { type Client, type Cluster, inCluster } from "../cluster.ts";
 import { append, numbers, range, untilDone, withLog } from "../event-log/setup.ts";
 
 const Jobs = defineQueue("jobs", { schema: z.number() });
@@ -154,6 +159,47 @@ describe("a confirmed drop", () => {
       await until(cluster, async () => runs > 5);
       expect(await dropQueue()).toBe(true);
       expect(runs).toBeLessThan(100);
+    }));
+
+  it("spares a queue with a job that was not seen, even at the same size", () =>
+    withLog({}, async (_log, _cluster, node) => {
+      const queue = await node.open(Jobs);
+      await queue.add(1, { id: "a" });
+      const afterRemoval = await askToDrop(node, "jobs");
+      await queue.remove("a");
+      await queue.add(2, { id: "b" });
+      await expect(afterRemoval()).rejects.toThrow("has got more jobs");
+      const afterReplacement = await askToDrop(node, "jobs");
+      await queue.add(3, { id: "b", replace: true });
+      await expect(afterReplacement()).rejects.toThrow("has got more jobs");
+      expect(await (await askToDrop(node, "jobs"))()).toBe(true);
+    }));
+
+  it("spares the copy in another space, which the client has followed", () =>
+    inCluster(async (cluster) => {
+      const server = await cluster.start({
+        discovery: discovery(),
+        diagnostics: diagnostics(),
+        groups: groups(),
+        dataNode: wiredDataNode({ founders: 1, space: "default", storage: cluster.newStorage() }),
+      });
+      await cluster.dataNode({ founders: 1, space: "other" });
+      const node = await cluster.client();
+      await cluster.until(() => node.data.client.spaces().includes("other"), 60_000);
+      const map = await node.open(defineMap("map", { schema: z.number() }));
+      await map.set("a", 1);
+      const tool = await server.diagnostics.inspect(server.peer);
+      const backup: Uint8Array[] = [];
+      for await (const part of downloadSnapshot(tool, server.dataNode.group.id)) backup.push(part);
+      await moveData(node.data.client, { collections: ["map"], to: "other" }, { drainMs: 0 });
+      await map.get("a");
+      await uploadSnapshot(tool, server.dataNode.group.id, backup);
+      const seen = (await describeWithExtent(node.data, "map"))?.extent ?? {};
+      const dropIn = (space: string) => dropAsSeen(node.data, "map", seen, { space });
+      const outcome = await dropIn("default").catch(({ message }) => message);
+      expect(await map.get("a")).toBe(1);
+      expect(outcome).toContain("mosaik collections drop --space default map");
+      expect(await dropIn("other")).toBe(true);
     }));
 
   it("spares a queue with a schedule that was not seen", () =>

@@ -1,7 +1,7 @@
 import { isMosaikError } from "@mosaik/primitives";
 import {
   defaultSpace,
-  describeCollection,
+  describeWithExtent,
   extentOf,
   itemLimits,
   jobStates,
@@ -124,8 +124,9 @@ export const queueProcedures = {
     async (input, context) => {
       const { signal } = context;
       const queue = await openQueue(context, input.queue);
-      const [report, status, activity, workers, stored] = await Promise.all([
-        describeCollection(context.node.data, input.queue, { signal }),
+      // This comes first, so that the status counts every job that is not newer than the extent's version.
+      const report = await describeWithExtent(context.node.data, input.queue, { signal });
+      const [status, activity, workers, stored] = await Promise.all([
         queue.status({ signal }),
         readActivity(queue, input.minutes, signal),
         queue.workers({ signal }),
@@ -135,7 +136,7 @@ export const queueProcedures = {
       const schedules = { ...stored, schedules: await checkSchedules(stored.schedules, check) };
       // The page lists only the first schedules of a queue that has very many.
       const listed = !stored.isCut && { schedules: stored.schedules.length };
-      const extent = { ...extentOf({ queue: status }), ...listed };
+      const extent = { ...report?.extent, ...extentOf({ queue: status }), ...listed };
       return { space: report?.space, status, extent, activity, workers, schedules };
     },
     "list",

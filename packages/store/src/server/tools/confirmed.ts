@@ -7,23 +7,24 @@
  */
 
 import { MosaikError } from "@mosaik/primitives";
-import { quoteArguments } from "@mosaik/primitives/internal";
+import { quoteArguments, quoteForShell } from "@mosaik/primitives/internal";
 import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import type { TransactionExecutor } from "../../client/definition.ts";
 import type { ClientHolder } from "../../client/keyspace.ts";
 import { runTransaction } from "../../client/transaction/transaction.ts";
+import { RemoteTable } from "../../collections/collection/remote-table.ts";
 import { checkedEntriesMax } from "../../config.ts";
 import { countEntries, dropCollection, exists, getEntry } from "../../engine/common-operations.ts";
 import { encodeKey } from "../../engine/encoding/key-format.ts";
 import { type Call, type CollectionRef, call } from "../../engine/operation.ts";
 import { isQueueOrLog } from "../../engine/stored-collection.ts";
-import type { Key } from "../../engine/table.ts";
+import { type Key, prefixRange } from "../../engine/table.ts";
 import { checkReads } from "../../engine/transaction/operations.ts";
 import type { JobStatus } from "../../jobs/queue/job.ts";
 import { encodeJobId } from "../../jobs/queue/job-format.ts";
-import { hasEnded } from "../../jobs/queue/operations/records/job-record.ts";
+import { decodeJob, hasEnded } from "../../jobs/queue/operations/records/job-record.ts";
 import type { QueueStatus } from "../../jobs/queue/operations/records/queue-head.ts";
-import { queueKeys } from "../../jobs/queue/operations/records/queue-keys.ts";
+import { isOutputKey, queueKeys } from "../../jobs/queue/operations/records/queue-keys.ts";
 import { cancelJobs, removeJobs } from "../../jobs/queue/operations/transitions/managing.ts";
 import { restartJob } from "../../jobs/workflow/operations/restarting.ts";
 import { groupOf } from "../../replay/consumer-groups/consumer-group.ts";
@@ -41,6 +42,9 @@ import type { CollectionReport } from "./operations.ts";
  * attempts, the write follows its check without a condition. Only a change within that one round trip goes unnoticed.
  */
 const pinnedAttemptsMax = 3;
+
+/** The largest queue whose jobs are read before a drop. Each attempt reads them, and all must fit into one transaction. */
+const checkedQueueBytesMax = 8 * 2 ** 20;
 
 /** What it means that a mark of an {@link Extent} has risen. */
 const growth = {
@@ -91,18 +95,18 @@ export async function describeWithExtent(
   const report = await describeCollection(data, name, options);
   if (report === undefined) return undefined;
   const { version } = point;
-  return {
-    ...report,
-    extent: isQueueOrLog(found) ? extentOf(report) : { entries: report.size, version },
-  };
+  const sizes = isQueueOrLog(found) ? extentOf(report) : { entries: report.size };
+  return { ...report, extent: { ...sizes, version } };
 }
 
 /**
  * Drops a collection, a queue, an event log or a consumer group, and returns whether it was there. Of a collection with
- * more than `checkedEntriesMax` stored entries, only the size is compared. The schedules of a queue are counted if
- * `seen` has their number. They are stored apart from the queue, so one that is added within the last round trip is missed.
+ * more than `checkedEntriesMax` stored entries, or a queue with more than `checkedQueueBytesMax`, only the size is
+ * compared. The schedules of a queue are counted if `seen` has their number. They are stored apart from the queue, so one
+ * that is added within the last round trip is missed.
  *
- * @throws `REJECTED` if it has grown beyond the extent that was `seen`. Nothing is changed then.
+ * @throws `REJECTED` if it has grown beyond the extent that was `seen`, or if the client uses a copy in another space
+ * than the given `space`. Nothing is changed then.
  */
 export async function dropAsSeen(
   data: ClientHolder,
@@ -117,6 +121,8 @@ export async function dropAsSeen(
     const remedy = `, or if programs keep writing to it, use: mosaik collections drop ${quoteArguments(name)}`;
     return refusal(name, growth[mark], isWrittenTo ? remedy : "");
   };
+  const before = await describeCollection(data, name, options);
+  const checksJobs = before?.kind === "queue" && before.bytes <= checkedQueueBytesMax;
   let countBefore: number | undefined;
   const dropped = await writeIf(data.client, found, options, async ({ pin, transaction }) => {
     if (isQueueOrLog(found)) {
@@ -131,6 +137,15 @@ export async function dropAsSeen(
       const reads = { version: seen.version ?? 0, present: [], absent: [], ranges };
       transaction.require(call(found, checkReads, reads));
     }
+    // A transaction goes to where the client has last found the name. The read above has followed any move.
+    const space = options?.space;
+    if (space !== undefined && data.client.at(found) !== data.client.inSpace(space)) {
+      const message = `this node uses "${name}" in the space "${data.client.spaceOf(found)}", not in "${space}", so nothing was dropped; use: mosaik collections drop --space ${quoteForShell(space)} ${quoteArguments(name)}`;
+      throw new MosaikError("REJECTED", message);
+    }
+    // The counts miss the jobs that have taken the place of others.
+    if (checksJobs && (await hasJobAfter(data.client, found, seen.version ?? 0, options)))
+      throw refuse("jobs");
     const report = await describeCollection(data, name, options);
     if (report === undefined) return undefined;
     if (seen.schedules !== undefined && report.kind === "queue") {
@@ -146,6 +161,24 @@ export async function dropAsSeen(
     return call(found, dropCollection, null);
   });
   return dropped !== undefined;
+}
+
+/** Whether a queue holds a job or a waiting replacement that was added after a version of its space. */
+async function hasJobAfter(
+  client: KeyspaceClient,
+  queue: CollectionRef,
+  version: number,
+  options: WaitOptions | undefined,
+): Promise<boolean> {
+  const table = new RemoteTable(client, queue);
+  const wait = { signal: options?.signal };
+  const jobs = table.scan(prefixRange(queueKeys.job), Infinity, wait, (key, { value }) =>
+    isOutputKey(key) ? undefined : decodeJob(value),
+  );
+  // A replacement inherits `addedIn`, but it gets a new order, and orders are drawn from the versions.
+  for await (const job of jobs)
+    if (job !== undefined && Math.max(job.order, job.successorIn) > version) return true;
+  return false;
 }
 
 /** What a person was told about a move: the fields of `previewSeek`, and the mark `revived` of the group's extent. */
