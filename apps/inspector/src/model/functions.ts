@@ -127,6 +127,9 @@ export function failuresOf({ handlers, callers }: RemoteFunction): number {
 function handlerOf(peer: Peer, served: ServedFunctionInfo): Handler {
   const earlier = earlierOf(peer, FunctionsSection);
   const { running, maxConcurrent, calls, failed, refused } = served;
+  const { counter, ...figures } = recent(served, earlier, (then) => then.served[served.function]);
+  // A new handler has no past yet, but its time tells how long ago the calls of those that have left were.
+  const reporting = counter.reporting ?? { atMs: peer.heardAt, everyMs: 0 };
   return {
     handler: peer.id,
     running,
@@ -134,7 +137,8 @@ function handlerOf(peer: Peer, served: ServedFunctionInfo): Handler {
     calls,
     failed,
     refused,
-    ...recent(served, earlier, (then) => then.served[served.function]),
+    ...figures,
+    counter: { ...counter, reporting },
   };
 }
 

@@ -81,3 +81,74 @@ it("the rate of a function stays when the handler that had all its calls leaves"
 it("a large network, whose nodes are read less often, has the same rate", () => {
   expectFive(watch(inTurns(400), { pace: 4 }).map(rateIn));
 });
+
+/** The calls that a handler has served by a time, or `undefined` while its node is not there. */
+type Course = (atMs: number) => number | undefined;
+
+/** The rates of a function in each second between two times, as its handlers report their changes and their clocks. */
+function ratesOf(courses: readonly Course[], fromMs: number, toMs: number): (number | undefined)[] {
+  let snapshot = emptySnapshot;
+  const rates: (number | undefined)[] = [];
+  for (let at = 1_000; at <= toMs; at += 1_000) {
+    const facts = courses.flatMap((course, index): Fact[] => {
+      const [peer, calls] = [`handler${index}`, course(at)];
+      if (calls === undefined) return [{ at, kind: "left", peer, reason: "" }];
+      const clock: Fact = { at, kind: "section", peer, name: "node", delta: { to: { at } } };
+      return [served(peer, at, calls), ...(at % 2_000 === 0 ? [clock] : [])];
+    });
+    snapshot = applyFacts(snapshot, facts);
+    if (at >= fromMs) rates.push(rateIn(new View(snapshot, [])));
+  }
+  return rates;
+}
+
+const highest = (rates: readonly (number | undefined)[]) =>
+  Math.max(...rates.map((rate = 0) => rate));
+const shown = (rates: readonly (number | undefined)[]) =>
+  new Set(rates.map((rate) => rate?.toFixed(1)));
+
+it.each([10_000, 11_000, 12_000, 25_000, 40_000, 50_000])(
+  "the burst of a handler that has left does not return with a new handler %i ms later",
+  (pauseMs) => {
+    const resumedMs = 41_000 + pauseMs;
+    const courses: Course[] = [
+      (at) => (at > 41_000 ? undefined : at / 50 + (at >= 40_000 ? 3_000 : 0)),
+      (at) => (at < resumedMs ? undefined : (at - resumedMs) / 50),
+    ];
+    const rates = ratesOf(courses, resumedMs, resumedMs + 30_000);
+    expect(highest(rates)).toBeLessThan(21);
+    expect(shown(rates.slice(7))).toEqual(new Set(["20.0"]));
+  },
+);
+
+it.each([
+  { handlers: 1, beganMs: 0 },
+  { handlers: 2, beganMs: 0 },
+  { handlers: 1, beganMs: 34_000 },
+])(
+  "rare calls do not revive the rate that $handlers handlers had from $beganMs ms until they stopped",
+  ({ handlers, beganMs }) => {
+    const former = (at: number) => Math.max(0, Math.min(at, 40_000) - beganMs) / 50 / handlers;
+    const rare = (at: number) => Math.max(0, Math.floor((at - 46_000) / 5_000));
+    const courses = [(at: number) => former(at) + rare(at), former].slice(0, handlers);
+    const rates = ratesOf(courses, 50_000, 110_000);
+    expect(rates[0]).toBe(0);
+    expect(highest(rates)).toBeLessThan(0.45);
+    expect(Math.min(...rates.slice(12).map((rate = 0) => rate))).toBeGreaterThan(0.14);
+  },
+);
+
+it("a flow that resumes after a stop has its rate without the pause", () => {
+  const resuming: Course = (at) => (Math.min(at, 40_000) + Math.max(0, at - 50_000)) / 50;
+  expect(shown(ratesOf([resuming], 55_000, 80_000))).toEqual(new Set(["20.0"]));
+});
+
+it.each([
+  { everyMs: 5_000, takesMs: 1_000, within: 0.1 },
+  { everyMs: 15_000, takesMs: 4_000, within: 5 },
+])("batches every $everyMs ms keep their mean", ({ everyMs, takesMs, within }) => {
+  const batches: Course = (at) =>
+    (everyMs / 50) * (Math.floor(at / everyMs) + Math.min(1, (at % everyMs) / takesMs));
+  const errors = ratesOf([batches], 60_000, 150_000).map((rate = 0) => Math.abs(rate - 20));
+  expect(highest(errors)).toBeLessThan(within);
+});

@@ -41,6 +41,17 @@ interface Span {
   readonly lengthMs: number;
 }
 
+/** How a counter has grown from `start` to its `last` increase. */
+interface Rhythm {
+  readonly kind: keyof typeof pausesUntilStopped;
+  readonly start: PastValue<number>;
+  readonly last: PastValue<number>;
+  /** The longest time between two increases. */
+  readonly pauseMs: number;
+  /** The quiet time after which the flow counts as stopped. */
+  readonly stoppedAfterMs: number;
+}
+
 /** A rate spans this many increases of its counter: 15 seconds of a fast flow, or a minute of one item in ten seconds. */
 const increasesPerRate = 6;
 /** A flow has stopped when it has been quiet for this many times its longest recent pause, and for five seconds. */
@@ -48,6 +59,8 @@ const pausesUntilStopped = { lone: 2, repeated: 3, even: 1.5 } as const;
 const stoppedAfterMinMs = 2 * rateSpanMs;
 /** A flow is even if it has grown in this many samples in a row. */
 const increasesOfEvenFlow = 4;
+/** A flow is far larger than the next if its span has this many times as much. Batches of one flow stay below that. */
+const farLargerTimes = 10;
 /** A shorter look cannot tell a slow flow from none. A flow that pauses for longer rounds to 0.0 a second. */
 const longLookMs = 20_000;
 
@@ -79,20 +92,32 @@ export function flowRate(counter: Counter): number | undefined {
 }
 
 /** The span that suits a counter's flow. It is `undefined` until the reader has seen enough. */
-export function spanOf({ counts, isWatched, isHeldUp }: Counter): Span | "idle" | undefined {
+export function spanOf({ counts: all, isWatched, isHeldUp }: Counter): Span | "idle" | undefined {
+  const counts = countsSinceStop(all);
   const [oldest] = counts;
   const count = counts.at(-1)?.value ?? 0;
   if (oldest === undefined || oldest.elapsedMs <= 0) return undefined;
-  const increases = counts
-    .filter(({ value }, at) => value > (counts[at - 1] ?? oldest).value)
-    .slice(-increasesPerRate - 1);
-  const [first, last] = [increases[0], increases.at(-1)];
+  const rhythm = rhythmOf(counts);
   const isShortLook = isWatched && oldest.elapsedMs < longLookMs;
-  if (first === undefined || last === undefined)
-    return isShortLook && count > 0 && !isHeldUp ? undefined : "idle";
+  if (rhythm === undefined) return isShortLook && count > 0 && !isHeldUp ? undefined : "idle";
+  const { start, last, pauseMs, stoppedAfterMs, kind } = rhythm;
+  if (kind === "lone" && isShortLook && (count - oldest.value <= 1 || hasPause(counts)))
+    return undefined;
+  if (last.elapsedMs >= stoppedAfterMs) return "idle";
+  const overdueMs = Math.max(0, last.elapsedMs - Math.max(rateSpanMs, pauseMs));
+  const lengthMs = start.elapsedMs - last.elapsedMs + overdueMs;
+  return lengthMs > 0 ? { start, end: last, lengthMs } : undefined;
+}
+
+/** The rhythm of a counter's latest increases, or `undefined` if it has not grown. */
+function rhythmOf(counts: readonly PastValue<number>[]): Rhythm | undefined {
+  const increases = counts
+    .filter(({ value }, at) => value > (counts[at - 1]?.value ?? value))
+    .slice(-increasesPerRate - 1);
+  const [oldest, first, last] = [counts[0], increases[0], increases.at(-1)];
+  if (oldest === undefined || first === undefined || last === undefined) return undefined;
   // A lone increase has no rhythm. All that is known is the pause before it.
   const isLone = first.elapsedMs - last.elapsedMs < rateSpanMs;
-  if (isLone && isShortLook && (count - oldest.value <= 1 || hasPause(counts))) return undefined;
   const marks = isLone ? [oldest, last] : increases;
   const [start = first] = marks;
   const pauseMs = Math.max(
@@ -101,11 +126,33 @@ export function spanOf({ counts, isWatched, isHeldUp }: Counter): Span | "idle" 
   const isEven =
     increases.length >= increasesOfEvenFlow &&
     !hasPause(counts.slice(counts.indexOf(first), counts.indexOf(last) + 1));
-  const pauses = pausesUntilStopped[isLone ? "lone" : isEven ? "even" : "repeated"];
-  if (last.elapsedMs >= Math.max(stoppedAfterMinMs, pauses * pauseMs)) return "idle";
-  const overdueMs = Math.max(0, last.elapsedMs - Math.max(rateSpanMs, pauseMs));
-  const lengthMs = start.elapsedMs - last.elapsedMs + overdueMs;
-  return lengthMs > 0 ? { start, end: last, lengthMs } : undefined;
+  const kind = isLone ? "lone" : isEven ? "even" : "repeated";
+  const stoppedAfterMs = Math.max(stoppedAfterMinMs, pausesUntilStopped[kind] * pauseMs);
+  return { start, last, pauseMs, stoppedAfterMs, kind };
+}
+
+/**
+ * Leaves out a flow that had stopped before the present one began, whose rate would otherwise return with the next item.
+ * A batch stops too, but its successor belongs to the same flow. So the former flow must have been even, or far larger.
+ */
+function countsSinceStop(counts: readonly PastValue<number>[]): readonly PastValue<number>[] {
+  const count = counts.at(-1)?.value ?? 0;
+  for (let at = counts.length - 1; at > 0; at--) {
+    const [quiet, resumed] = [counts[at - 1], counts[at]];
+    if (quiet === undefined || resumed === undefined || resumed.value <= quiet.value) continue;
+    const former = rhythmOf(counts.slice(0, at));
+    if (former === undefined) break;
+    const { start, last, stoppedAfterMs, kind } = former;
+    const isFarLarger = last.value - start.value > farLargerTimes * (count - last.value);
+    // The pause ended between two samples. Flows of a like size get the benefit of that doubt.
+    const pauseMs = last.elapsedMs - (isFarLarger ? resumed : quiet).elapsedMs;
+    // Of a flow at the edge of the history, too little is left to see that it was even. A long pause then decides.
+    const isLongAgo =
+      start.elapsedMs >= rateHistoryMs - 2 * rateSpanMs && pauseMs >= rateHistoryMs / 2;
+    if ((kind === "even" || isFarLarger || isLongAgo) && pauseMs >= stoppedAfterMs)
+      return counts.slice(counts.indexOf(last));
+  }
+  return counts;
 }
 
 /** True if the counter has stood still from one sample to the next. The present value may be too close to tell. */

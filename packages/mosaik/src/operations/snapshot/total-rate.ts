@@ -72,9 +72,10 @@ function delayOf({ counts, lagMs, reporting }: Line): number {
 
 /** The sum of some counters as one counter, whose ages count from `endMs` ago. */
 function addUp(lines: readonly Line[], endMs: number): Counter {
-  const oldestMs = Math.max(...lines.map(({ counts }) => counts[0]?.elapsedMs ?? 0)) - endMs;
+  const knownMs = Math.max(...lines.map(({ counts }) => counts[0]?.elapsedMs ?? 0)) - endMs;
+  const oldestMs = Math.min(knownMs, rateHistoryMs);
   const agesMs = [];
-  for (let ms = 0; ms < Math.min(oldestMs, rateHistoryMs); ms += rateSpanMs) agesMs.push(ms);
+  for (let ms = 0; ms < oldestMs; ms += rateSpanMs) agesMs.push(ms);
   const counts = [...agesMs, oldestMs]
     .reverse()
     .map((elapsedMs) => ({ value: sumAt(lines, endMs + elapsedMs), elapsedMs }));
