@@ -11,12 +11,10 @@ test.each([
   ["README.md", "hello-stream.ts"],
   ["README.md", "seats.ts"],
   ["README.md", "sales.ts"],
-  ["docs/README.md", "hello-stream.ts"],
-  ["docs/README.md", "seats.ts"],
-  ["docs/README.md", "sales.ts"],
+  ["docs/start.md", "hello-stream.ts"],
   ["docs/start.md", "quickstart.ts"],
   ["packages/mosaik/README.md", "quickstart.ts"],
-  ["docs/guides/first-queue.md", "mails.ts"],
+  ["docs/learn/first-queue.md", "mails.ts"],
 ])("%s shows %s, letter for letter", (page, program) => {
   const read = (...path: string[]) => readFileSync(join(import.meta.dirname, ...path), "utf8");
   expect(read("..", page)).toContain(`\n${read(program)}\`\`\``);

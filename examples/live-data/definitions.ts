@@ -5,6 +5,8 @@ const hourMs = 3_600_000;
 
 export const AnswerId = z.uuid();
 
+// An answer fails if it has not ended ten minutes after its question. For longer work, such as a build, raise
+// `totalTimeoutMs`, and `chunkTtlMs` by as much.
 export const Answers = defineQueue("answers", {
   schema: z.object({ question: z.string().min(1).max(2_000) }),
   retry: { attempts: 3 },

@@ -13,6 +13,10 @@ const schema = buildSchema(`
   type Query { ok: Boolean }
 `);
 
+/**
+ * Create the client with `shouldRetry: () => true` and `retryAttempts: Infinity`. After a lost connection it repeats
+ * the subscription, and gets the answer from its `start` again.
+ */
 export function serveGraphql(node: Node, server: Server) {
   function answer({ id }: { id: string }, { socket }: { socket: WebSocket }) {
     const left = new AbortController();
@@ -29,6 +33,8 @@ export function serveGraphql(node: Node, server: Server) {
             throw error;
           }
         },
+        // graphql-ws calls this when the client leaves. A generator would notice that only at its next chunk, so we
+        // abort a signal too.
         return() {
           left.abort();
           return events.return();

@@ -13,6 +13,8 @@ const answers = await node.open(Answers);
 const app = express();
 app.get("/", (_req, res) => res.sendFile("page.html", { root: import.meta.dirname }));
 
+// The page chooses a random id, so a repeated request starts no second answer. It then puts the id into its address,
+// where a reload finds it.
 app.put("/answers/:id", express.json(), async (req, res) => {
   await answers.add(req.body, { id: AnswerId.parse(req.params.id) });
   res.status(204).end();

@@ -3,6 +3,10 @@ import type { AnswerEvent, Outcome } from "./read-answer.ts";
 
 type Answer = { id: string; text: string; outcome?: Outcome };
 
+/**
+ * A component calls this once the `PUT` has succeeded, and shows its stop button until there is an `outcome`.
+ * The hook imports only types from the server, so mosaik is not part of your bundle.
+ */
 export function useAnswer(id: string): Answer {
   const [answer, setAnswer] = useState<Answer>({ id, text: "" });
 
