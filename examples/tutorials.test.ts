@@ -2,9 +2,8 @@ import { existsSync, globSync, readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 
 const read = (path: string) => readFileSync(new URL(path, import.meta.url), "utf8");
-const tutorials = readdirSync(new URL("../docs/learn", import.meta.url))
-  .filter((file) => file !== "README.md")
-  .map((file) => file.replace(".md", ""));
+const pages = readdirSync(new URL("../docs/learn", import.meta.url));
+const tutorials = pages.map((file) => file.replace(".md", ""));
 
 // The applications have folders instead of single files.
 const programs = tutorials.filter((name) => existsSync(new URL(`${name}.ts`, import.meta.url)));
@@ -23,7 +22,7 @@ test("each excerpt in the documentation stands in the example that it names", ()
     expect(unindented(read(file))).toContain(unindented(code));
 });
 
-test("the list of tutorials has all of them", () => {
-  const list = read("../docs/learn/README.md");
-  expect(tutorials.filter((name) => !list.includes(`(${name}.md)`))).toEqual([]);
+test("the index lists all tutorials", () => {
+  const list = read("../docs/README.md");
+  expect(tutorials.filter((name) => !list.includes(`(learn/${name}.md)`))).toEqual([]);
 });
