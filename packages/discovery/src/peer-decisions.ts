@@ -19,6 +19,17 @@ import type { PeerInfo } from "./discovery.ts";
  * never end it. Return `{ until }` to choose how long access lasts when the rule cannot answer. A
  * group takes a `GroupRule`, whose asynchronous yes must have that form.
  *
+ * A timeout is a rule that takes more than 10 seconds, a `TIMEOUT` of mosaik, an error whose name ends in
+ * `TimeoutError`, or an error with the code `ETIMEDOUT`, also as the `cause` of another error. The only error that
+ * counts as a no at once is `VERIFICATION_FAILED`, which a verifier of evidence throws. If errors end a `true`, the
+ * node logs that, and serves the peer again once the rule says yes.
+ *
+ * A peer is in use while it has an open link, even an idle one, or keeps trying. If its entry changes, the last
+ * answer stands while the rule is asked again. For `admit`, only a change of its tickets counts.
+ *
+ * Several rules, such as those of a zone, a definition and a producer, are asked separately. Each must allow the
+ * peer, so a no from one counts even while another fails.
+ *
  * @example
  * ```ts
  * import type { PeerRule } from "mosaik";

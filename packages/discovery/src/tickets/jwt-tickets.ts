@@ -82,6 +82,9 @@ const optionNames: OptionNames<JwtTicketsOptions> = {
  * A ticket is verified when its holder shows it, and not again while that peer is in use. If
  * the keys cannot be fetched and no ticket is known to be valid, the rule throws.
  *
+ * A key that is withdrawn later takes effect when the ticket expires, or when its peer has been away for a minute. To
+ * end its access sooner, ban the peer.
+ *
  * @throws `TypeError` if `keys` is missing and `issuer` is not a peer id.
  * @throws `RangeError` if a shared secret has fewer than 32 bytes.
  * @example

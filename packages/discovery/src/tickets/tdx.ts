@@ -127,6 +127,10 @@ export function tdxReportData(peer: PeerId): Uint8Array {
  * A quote proves what was running when the quote was made. It does not prove that the peer's key
  * exists nowhere else, so create the key inside the virtual machine and never store it outside.
  *
+ * The verifier also refuses a machine on which debugging is on. It cannot check that the machine is still running,
+ * because a quote has no date, nor the registers that `measurements` leaves out or the event log behind them. The
+ * provider of the machine can still stop it or watch its network.
+ *
  * @throws `TypeError` if an option or a register is unknown.
  * @throws `RangeError` if a measurement does not have 96 hexadecimal digits.
  */
