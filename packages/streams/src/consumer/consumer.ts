@@ -106,6 +106,8 @@ export class Consumer<Item, State = never> implements AsyncIterable<Item> {
    * How far you have read the items and gaps of each producer. A later consumer can continue from
    * there, as far as the producers still have the items among their `recent` items.
    *
+   * It moves past the items that a `filter` has left out within a few seconds.
+   *
    * @example
    * ```ts
    * await consumer.close();
@@ -196,6 +198,10 @@ export class Consumer<Item, State = never> implements AsyncIterable<Item> {
   /**
    * Iterates over the items until the consumer is closed. Gaps are skipped, and the node logs the
    * lost items and reports a problem: use {@link deliveries} to handle gaps yourself. Leaving the loop closes the consumer.
+   *
+   * The problem `stream.items-missed` lasts five minutes. It is not reported for a consumer whose lag policy drops
+   * items, for gaps of unknown size, for items from before the first subscription, or for the time that a consumer
+   * with `best` was away from a producer.
    *
    * @throws `CLOSED` if an earlier loop was left.
    */

@@ -65,6 +65,8 @@ type FieldsOf<Item> = unknown extends Item
  *   greater or less.
  * - `null` also matches a missing field. So do `$ne`, `$nin` and `$not` with any other value.
  *
+ * A filter cannot use regular expressions or compare whole objects. The items that it leaves out are not gaps.
+ *
  * A filter can have up to 256 fields, operators and values, up to 8 levels of nesting, and up to 8
  * KiB.
  *

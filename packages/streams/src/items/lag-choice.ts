@@ -16,6 +16,8 @@ import { parsePath } from "./field-path.ts";
  *   interval. The interval is 1 to 3,600,000 milliseconds.
  * - `"drop-oldest"`, `"disconnect"`, `"wait"`: See {@link LagOptions.policy}. `"wait"` delays the
  *   producer's other consumers, so the producer must allow it with {@link LagOptions.allowWait}.
+ *
+ * With `latestBy`, the producer by default holds up to 65,536 keys and 64 MiB for a consumer.
  */
 export type LagChoice<Item = unknown> =
   | "latest"

@@ -99,6 +99,10 @@ export interface StreamWorkOptions<Item = unknown> extends Pick<ConsumeOptions, 
    * Called if the handler throws a `PermanentError` on an item that is alone. The item is acknowledged when this
    * function returns, and later items of its key then go on. It occupies the handler's place meanwhile, and like
    * the handler it may run twice for an item. If it throws, the item is tried again.
+   *
+   * If it throws a `RetryLaterError`, the handler runs again after that wait. It is skipped if the subscription has
+   * ended, and the group then gets the item again. `close()` waits for it as for a handler. Its `run` is that of a
+   * single item, also with `workBatches()`.
    * Default: none, so the item is tried again like any other that fails, because a stream has nowhere to keep it.
    */
   readonly onDeadLetter?: DeadLetterHandler<Item>;
@@ -116,7 +120,11 @@ export interface StreamWorkOptions<Item = unknown> extends Pick<ConsumeOptions, 
 
 /** Options of {@link Streams.workBatches}. */
 export interface StreamBatchOptions<Item = unknown> extends StreamWorkOptions<Item> {
-  /** The maximum number of items in a batch, up to 2,048. Default: 100. */
+  /**
+   * The maximum number of items in a batch, up to 2,048. Default: 100.
+   *
+   * `tuning.windowBytes` still limits what the worker holds from each producer, so large items make smaller batches.
+   */
   readonly size?: number;
   /**
    * How many batches this member handles at a time, up to 65,536. A key is in only one of them.

@@ -9,7 +9,6 @@ const Quotes = defineStream("quotes", { schema: Quote });
 export const context = {
   Quote: () => Quote,
   Quotes: () => Quotes,
-  checkAlerts: () => async (_quote: z.infer<typeof Quote>) => {},
   // Before `producer`, because a node has one producer for each stream at a time.
   consumer: (node) => finishedConsumer(node, Quotes, { symbol: "EURUSD", price: 1.2 }),
   producer: (node) => node.streams.produce(Quotes, { onlineWhen: { atLeast: 0 } }),
