@@ -34,6 +34,9 @@ const presenceOptions: OptionNames<PresenceOptions<never>> = {
  * Defining it starts nothing. Import the same definition on all nodes. A topic with the same name
  * is unrelated.
  *
+ * In a network that requires tickets, a node without the grants `publish:presence:NAME` and `subscribe:presence:NAME`
+ * sees only its own entries, and logs a warning.
+ *
  * @throws `RangeError` if the name is empty, is longer than 128 characters, or contains `/` or `*`.
  * @example
  * ```ts

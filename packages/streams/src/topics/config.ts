@@ -157,6 +157,9 @@ export const deniedSubjectsMax = 64;
 /**
  * How many released topics a node remembers with `allow` rules, and how many without. Each takes under 1 kB. Beyond
  * that, the oldest is forgotten, and its next use counts as the first.
+ *
+ * A subscriber that returns from a partition is then told of missed messages only if it already knew of this
+ * publisher when it was cut off.
  */
 export const releasedTopicsMax = 4_096;
 

@@ -18,6 +18,8 @@ export interface SubjectPattern {
  * that comes from a user then cannot name somebody else's subject, as `ann.private` would in
  * `user.${name}`.
  *
+ * Encode other text, such as an email address, with `Buffer.from(text).toString("base64url")`.
+ *
  * @param values - Integers, or strings that are not empty and have no dots, `*`, `>`, whitespace or
  * control characters. A dot must stand between any two values.
  * @throws `RangeError` if a value is not one token, or the result is not a subject. `TypeError` if a

@@ -100,6 +100,12 @@ export class Topics {
    * waits for a slow subscription, and waits about three seconds for a stalled node. Close the node
    * before the process exits, or the queued messages are lost.
    *
+   * There is no order between publishers or between topics. Between nodes with the same Zod 4 schema and the default
+   * codec, messages travel packed, without names and types, which takes less time and memory.
+   *
+   * A script without `seeds` gives the other nodes only about 0.3 seconds to answer through mDNS, so pass `seeds` if
+   * it must not overlook a subscriber.
+   *
    * @param subject - Tokens separated by dots, such as `room.42`, without wildcards or whitespace.
    * To insert a value, write `` subject`room.${id}` ``.
    * @throws `RangeError` if the subject is invalid, `INVALID_VALUE` if the value does not match the
@@ -148,6 +154,9 @@ export class Topics {
    * The call waits 2 seconds for a publisher that does not answer, or up to 15 seconds while the
    * first link to that publisher is being set up. If `signal` aborts or the node closes meanwhile,
    * the call resolves with a subscription that has ended.
+   *
+   * The subscription may also receive messages that were published just before. A node closes its links for a topic
+   * with its last subscription, and using the topic again takes as long as its first use.
    *
    * @param subjects - One subject as a string, or several as a pattern, such as
    * `` pattern`room.*` ``. A string cannot have wildcards.
