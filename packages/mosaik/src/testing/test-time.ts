@@ -8,7 +8,32 @@ export interface AdvanceUntilOptions {
   readonly withinMs?: number | undefined;
 }
 
-/** The virtual time of a test. A cluster and all its nodes share it. */
+/**
+ * The virtual time of a test. A cluster and all its nodes share it.
+ *
+ * Time advances as far as an awaited call of mosaik needs: usually not at all, and through an election if the leader
+ * has crashed. The limit is two minutes for a call, a year for `queue.waitFor`, and five seconds for the next item of
+ * a `for await` loop. Awaiting anything else does not move it.
+ *
+ * A commit takes no virtual time, but it takes longer than a read, as on a real disk. A test therefore notices if it
+ * relies on an `update`, a transaction or another node's write that it has not awaited.
+ *
+ * Time waits while a handler or a rule about peers is running. Await a real HTTP request of the test directly, and do
+ * not pass it to `advanceUntil`.
+ *
+ * Time does not wait for the next item of a subscription, unless its generator starts real work for that item, such as
+ * a timer or a read of a file. The kit does not notice a query on a socket that is already open, such as that of a
+ * database pool, so `advance()` can resolve before the answer has come. Await the item itself instead.
+ *
+ * A rule receives the virtual time as `now`. It is not asked during skipped time, but once after it, so use
+ * `advance(ms)` to check that a peer has lost its access by a certain time.
+ *
+ * An outbox relay delivers every committed row before idle time is skipped. A row that was refused is retried by the
+ * real clock of PostgreSQL, or when you set its `retry_at`.
+ *
+ * After a `join`, no idle time is skipped until the groups have settled, for at most two virtual minutes, so `advance`
+ * includes the first election.
+ */
 export interface TestTime {
   /** The virtual time, in milliseconds since 1970. `Date.now()` does not follow it. */
   now(): number;
@@ -17,6 +42,8 @@ export interface TestTime {
    * due, in order. The promise resolves when the handlers that were started have finished too. Idle
    * time is skipped, so a month passes in a moment. `advance(0)` lets the nodes finish only what
    * they can do now.
+   *
+   * Each run of a schedule takes about 20 real milliseconds, and longer with a high `latencyMs`.
    *
    * @throws `RangeError` if `ms` is negative or not finite, and `Error` if the node or cluster is
    * closed.
