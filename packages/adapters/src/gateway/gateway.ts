@@ -47,7 +47,14 @@ export interface GatewayOptions extends Exposed {
         readonly streams?: number | undefined;
       }
     | undefined;
-  /** How requests with an `Idempotency-Key` are remembered. They are stored on the data nodes, and count against the quota. */
+  /**
+   * How requests with an `Idempotency-Key` are remembered. They are stored on the data nodes, and count against the
+   * quota.
+   *
+   * A repeated request gets the first response, with the header `Idempotent-Replayed: true`. The same key with a
+   * different request gets 422. Each queue, map and log has its own keys, and all functions share theirs. With
+   * tickets, the node needs the grant `write:collection:gateway.idempotency`, or that for `name`.
+   */
   readonly idempotency?:
     | {
         /**
@@ -65,7 +72,36 @@ export interface GatewayOptions extends Exposed {
     | undefined;
 }
 
-/** An HTTP gateway, as returned by {@link createGateway}. */
+/**
+ * An HTTP gateway, as returned by {@link createGateway}.
+ *
+ * Bodies are plain JSON. Where the schema says so, a date is an ISO string, a bigint is a decimal string, bytes are
+ * base64, and a `Set` or `Map` is an array. A number that JavaScript cannot keep exactly gets 422, so declare 64-bit
+ * ids as bigints or strings.
+ *
+ * Percent-encode names, ids and keys. Keys that are numbers or tuples are written as JSON. For compare-and-set, write
+ * a value back with its `ETag` in `If-Match`, and get 412 if it has changed. A `W/` that a compressing server has put
+ * before the tag is ignored. If that entry expires, also say what becomes of its TTL, or you get 400: `keepTtl=true`
+ * keeps it, `ttlMs` replaces it, and `keepTtl=false` removes it.
+ *
+ * Errors have a `code`, a `detail`, and the invalid fields in `errors`. Clients never see the message of an error that
+ * a handler threw. If a function with `subscription: true` ends with `UNKNOWN_OUTCOME`, call it again, although
+ * `retryable` is false.
+ *
+ * An array of events is appended in one transaction, so either all of them are stored or none is. A request with an
+ * `Idempotency-Key` is a transaction too. A transaction does not learn its offsets, so these requests get only
+ * `{ isNew }` for each event. To retry a single event and still get its offset, give it an `id` instead of an
+ * idempotency key.
+ *
+ * A reader gets each event as `{ offset, at, id?, key?, missingBefore?, value }`, where `at` is a time in ISO 8601,
+ * and `missingBefore` is present if a recording lacks items before the event. Its `start` is `first`, which is the
+ * default, `latest`, an offset, or a position. A position is the `next` of a page or the id of a server-sent event,
+ * and it works at every gateway. Store positions rather than offsets: if the log was dropped or an older backup was
+ * restored, a position gets 410 with `POSITION_LOST`, whereas an offset would name a different event.
+ *
+ * A page never skips an event. It fails with 410 and `EVENTS_MISSED`, or with 502 and `UNREADABLE_VALUE`, and both
+ * problems have a `next` with which you can go on.
+ */
 export interface Gateway extends AsyncDisposable {
   /**
    * Answers an HTTP request. It never rejects, because errors become `application/problem+json`
