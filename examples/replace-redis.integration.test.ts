@@ -14,7 +14,7 @@ async function freeAddress(): Promise<string> {
 }
 
 test("the diff of the tutorial results in this program, letter for letter", () => {
-  const page = readFileSync(join(import.meta.dirname, "../docs/guides/replace-redis.md"), "utf8");
+  const page = readFileSync(join(import.meta.dirname, "../docs/guides/redis-adapters.md"), "utf8");
   const [, diff = ""] = /```diff\n(.*?)```/s.exec(page) ?? [];
   const kept = diff.split("\n").filter((line) => !line.startsWith("-"));
   expect(kept.map((line) => line.slice(1)).join("\n")).toBe(readFileSync(file, "utf8"));

@@ -191,7 +191,7 @@ test.each([
   ["dead letter", "guides/jobs"],
   ["cron", "guides/cron"],
   ["workflow", "guides/workflows"],
-  ["socket.io", "guides/socket-io"],
+  ["socket.io", "guides/redis-adapters"],
   ["express", "guides/web-frameworks"],
   ["next.js", "guides/web-frameworks"],
   ["nestjs", "guides/web-frameworks"],

@@ -47,6 +47,9 @@ const optionNames: OptionNames<RateLimitStoreOptions> = {
  * After ten seconds without a majority of the data nodes, its methods reject with `NO_QUORUM`, `UNAVAILABLE` or
  * `UNKNOWN_OUTCOME`. The request then fails, unless the limiter has `passOnStoreError: true`.
  *
+ * Simultaneous requests share a commit. A client whose counter was evicted starts again at zero. With tickets, the
+ * node needs the grant `write:collection:NAME` for the `name` of the store.
+ *
  * @example
  * ```ts
  * import { RateLimitStore } from "@mosaik/adapters/express-rate-limit";

@@ -86,6 +86,12 @@ type Callback<Value = void> = (error: unknown, value?: Value) => void;
  * Each method passes its error to its callback: `NO_QUORUM`, `UNAVAILABLE` or `UNKNOWN_OUTCOME` after ten seconds
  * without a majority of the data nodes, `TOO_LARGE` for a session of more than 500 KiB, and `QUOTA_EXCEEDED`.
  *
+ * A response that has already sent its headers, such as an event stream, is not held until its session is saved. After
+ * `request.session.destroy()`, answer in its callback. If two requests change one session, the later save replaces the
+ * top-level fields that it has changed, or with Fastify the whole session. Keep counters in a map.
+ *
+ * With tickets, the node needs the grant `write:collection:sessions`, or that for the `name` of the store.
+ *
  * @example
  * ```ts
  * import { SessionStore } from "@mosaik/adapters/express-session";

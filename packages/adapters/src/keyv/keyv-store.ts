@@ -71,6 +71,17 @@ type KeyvEntries = SharedMap<EntryKey, EntryValue>;
  *
  * If a `set` or a `delete` fails, the store deletes the earlier value as soon as it can, and this node no longer reads it.
  *
+ * That deletion also removes a value that another process has stored in the meantime.
+ *
+ * In an outage, Keyv 5 reports a miss and Keyv 6 rejects, whereas **a `set` of cache-manager resolves as if it had
+ * succeeded**, unless its Keyv has `throwOnErrors: true`. Its `wrap` waits twice as long as one call. Keyv 5 and Keyv
+ * 6 do not see each other's entries.
+ *
+ * A `limit` applies to the whole map of that `name`, with all its namespaces. Give all stores with the same name the
+ * same limit, and keep entries that must not be evicted under another name.
+ *
+ * With tickets, the node needs the grant `write:collection:keyv`, or that for the `name` of the store.
+ *
  * @example
  * ```ts
  * import { KeyvStore } from "@mosaik/adapters/keyv";

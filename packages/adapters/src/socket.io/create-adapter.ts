@@ -62,6 +62,27 @@ const optionNames: OptionNames<SocketIoAdapterOptions> = {
  *
  * Close the Socket.IO server before the node, so that the events of its `disconnect` listeners still reach the others.
  *
+ * A broadcast is encoded once, by the parser of the server that emits it, so all servers need the same parser.
+ * Everything else, such as acknowledged events, `socket.data` and the arguments of `serverSideEmit`, travels as JSON
+ * with binary data anywhere in it: a `Date` arrives as a string, and binary data as a `Buffer`. A message can have up
+ * to 4 MiB.
+ *
+ * There is no order between the broadcasts of different servers. When a room gets its first member on a server, the
+ * other servers learn of that one round trip later. The adapter holds back that client's packets meanwhile, so
+ * whatever the client does next comes after the join.
+ *
+ * A client can recover within `maxDisconnectionDuration`, also after a deploy, and also before its former server has
+ * noticed that it was gone. `socket.recovered` is false whenever the adapter cannot be sure that the client gets
+ * everything, for example after its server has crashed, or if it has not received an event yet. So emit an ordinary
+ * event to each new socket. Other servers get an event only once the data nodes have stored it in the log
+ * `TOPIC.messages`. A server without the option does not hear the others, and they report an error when they hear from
+ * it.
+ *
+ * If the network has grants, each server needs `publish:topic:TOPIC` and `subscribe:topic:TOPIC`. For recovery, it
+ * also needs `read:log:TOPIC.messages`, `append:log:TOPIC.messages` and `write:collection:TOPIC.sessions`, and
+ * `manage:log:TOPIC.messages` if you raise `maxDisconnectionDuration` later. If you lower it, configure the retention
+ * of that log.
+ *
  * @throws `TypeError` or `RangeError` for a bad node or option.
  * @example
  * ```ts
