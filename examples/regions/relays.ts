@@ -1,4 +1,4 @@
-// A tier of relays, which sends each block to a region twice: see docs/guides/regions.md.
+// A tier of relays, which sends each block to a region twice: see docs/operations/networking.md.
 import { defineStream, type Node } from "mosaik";
 import { z } from "zod";
 

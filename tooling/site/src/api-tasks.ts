@@ -61,7 +61,7 @@ export const tasks: readonly Task[] = [
   task("streams", "Streams", "guides/streams", /^streams\//),
   task("views", "Views", "guides/event-logs", /^store\/src\/replay\/view\//),
   task("functions", "Functions (RPC)", "guides/functions", /^functions\//),
-  task("adapters", "Adapters", "guides/replace-redis", /^adapters\//),
+  task("adapters", "Adapters", "guides/redis-adapters", /^adapters\//),
   task("gateway", "HTTP gateway", "guides/http-gateway", /^adapters\/src\/gateway\//),
   task("postgres", "PostgreSQL outbox", "guides/postgres", /^adapters\/src\/postgres\//),
   task("testing", "Testing", "guides/testing", /^mosaik\/src\/testing|^testing\//),
@@ -74,7 +74,7 @@ export const tasks: readonly Task[] = [
   task("basics", "Errors, schemas and logging", "guides/schemas", /^primitives\//),
   task("tickets", "Tickets", "security", /^discovery\/src\/tickets/),
   task("discovery", "Discovery", "guides/discovery", /^discovery\//),
-  task("networking", "Networking", "guides/networking", /^transport\//),
+  task("networking", "Networking", "operations/networking", /^transport\//),
   task("groups", "Groups", "guides/groups", /^groups\/|^primitives\/src\/storage\//),
   task("zones", "Zones", "guides/zones", /^mosaik\/src\/zones\//),
 ];

@@ -22,6 +22,11 @@ import { type DiagnosticsLink, DiagnosticsProtocol } from "./wire.ts";
  * has no key at all and no `openNetwork`, so may the programs of the same user on its machine. Otherwise, actions
  * need the grant `operate:node`, which also allows reading everything. A peer gets it from a ticket of one of the
  * node's `authorities` or of the issuer in `admit`, or from the node's `grants`.
+ *
+ * The secret never opens what a group key or the rule of a stream protects. The logs of groups and samples of streams
+ * are application data, which only operators may read. On a node without `admit` and `grants`, programs of the same
+ * user on the same machine may read them too, and may recover a group in memory. A node from `composeNode` does not
+ * know the file that proves the user. A read key is proved, and never sent.
  */
 export interface DiagnosticsOptions {
   /**

@@ -24,6 +24,10 @@ export interface Libp2pTransportOptions {
    * The addresses that peers should dial, if they differ from the listening addresses, for example
    * behind a proxy, or a port that is published under another number. Default: the listening
    * addresses, and those at which peers have reached the listening port.
+   *
+   * The node has such a learned address tested every 30 seconds, and withdraws it after three failures in a row. Peers
+   * learn of at most 16 addresses. If a node has more, it keeps room for its relays, and then takes the addresses that
+   * its options name, those at which a peer has reached it, and the others.
    */
   readonly announce?: readonly string[];
   /**
@@ -42,6 +46,9 @@ export interface Libp2pTransportOptions {
    * admitted to the network. `false` turns relaying off, also for commands that reach the other nodes
    * through this node. Default: a small relay, for at most 64
    * nodes and 4 GiB an hour, which starts when a peer behind a NAT needs it.
+   *
+   * The tunnels of commands have no limit of bytes for operators. All other peers share 192 tunnels and, by default, 4
+   * GiB per hour. A relay that was given a limit of bytes or time carries tunnels only for operators.
    */
   readonly relay?: boolean | CircuitRelayOptions;
   /**
@@ -49,6 +56,10 @@ export interface Libp2pTransportOptions {
    * a browser. Elsewhere, relays are used once a peer has found that it cannot dial this node, and
    * only by a node with a `secret`, an `admit` rule or `openNetwork`. `false` also refuses commands
    * that come through another node.
+   *
+   * A node asks its seeds and its first peers on other machines whether they can dial it. While it has fewer than two
+   * reservations, it asks again: at once on a new connection, at least every ten seconds if the peer has offered to
+   * relay, and otherwise at least once a minute.
    */
   readonly viaRelays?: boolean;
   /**

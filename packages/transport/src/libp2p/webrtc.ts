@@ -58,6 +58,14 @@ export interface WebRtcCertificate {
  * `/ip4/…/udp/…/webrtc-direct`, which needs no domain name or TLS certificate.
  *
  * You must install the package `@libp2p/webrtc`. It is loaded on first use.
+ *
+ * If WebRTC does not connect within four seconds, the traffic goes through the relay until it does.
+ *
+ * For WebRTC Direct, give the process a `secret`, `admit` or `openNetwork`, and let it listen on an address such as
+ * `/ip4/0.0.0.0/udp/4100/webrtc-direct`, with a stored `certificate`. The process and the browsers both need this
+ * option. node-datachannel 0.33 can keep the port after `close()`, and the process must then restart before another
+ * node can listen there.
+ *
  * @example
  * ```ts
  * // not run: needs a browser, and a relay
