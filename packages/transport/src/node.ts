@@ -101,6 +101,9 @@ export interface ComposeNodeOptions<M = object> {
    * Default: false, so such a node fails to start with `INVALID_CONFIG` if `listen` or `announce`
    * has an address beyond loopback, if `viaRelays` is true, or if `origins` has `*`. A browser does
    * not need this option.
+   *
+   * In `announce`, a name like `app.localhost` counts as loopback. Without this option, such a node also uses no relay
+   * to become reachable.
    */
   readonly openNetwork?: boolean;
   /**
@@ -130,6 +133,15 @@ export interface ComposeNodeOptions<M = object> {
    * A function is called at the start and then every second, so it should only read a file or a
    * variable. A new list replaces the previous list once it has been returned twice in a row. If a
    * later call fails or returns an empty list, the node keeps its tickets and reports a problem.
+   *
+   * You can rewrite a ticket file, rename another file over it, or let Kubernetes update a secret that is mounted
+   * without `subPath`. The node keeps its tickets and reports `ticket.unreadable` if the file goes missing, is
+   * emptied, ends in the middle of a JWT, or had a JWT and now has no complete one. Prefer a rename if the file has
+   * several tickets, because a writer that stalls between two lines leaves a file that looks complete.
+   *
+   * The problems `ticket.expiring` and `ticket.expired` end when the node no longer shows that ticket, or has a later
+   * ticket with the same issuer, peer, network, class and audience, and at least the same grants. A node cannot tell
+   * when a ticket that is not a JWT expires.
    */
   readonly tickets?: readonly string[] | (() => Promise<readonly string[]>);
   /**

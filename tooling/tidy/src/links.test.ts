@@ -16,7 +16,16 @@ it("links to missing images are found", () => {
 });
 
 it("claims about security without a test are found", () => {
-  const text =
-    "# Security\n- a\n## What holds\n- b ([test](b.test.ts))\n- c\n## What does not hold\n- d";
-  expect(brokenAt(claimsTested, { "SECURITY.md": text })).toEqual(["SECURITY.md:5"]);
+  const text = [
+    "# Security",
+    "- a",
+    "## What holds",
+    "- b<!--test:b.test.ts-->",
+    "- c",
+    "- d<!--test:b.test.ts--><!--test:gone.test.ts-->",
+    "## What does not hold",
+    "- e",
+  ].join("\n");
+  const files = { "SECURITY.md": text, "b.test.ts": "" };
+  expect(brokenAt(claimsTested, files)).toEqual(["SECURITY.md:5", "SECURITY.md:6"]);
 });

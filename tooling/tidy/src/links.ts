@@ -23,16 +23,19 @@ export const linksLead: Rule = ({ files }) => {
   return found;
 };
 
-/** Each claim of SECURITY.md, an item of the list under “What holds”, links to its test. */
+/** Each claim of SECURITY.md, an item of the list under “What holds”, has the mark of a test that exists. */
 export const claimsTested: Rule = ({ files }) => {
   const file = "SECURITY.md";
   const found: Violation[] = [];
   let isClaim = false;
   for (const [index, line] of (files.get(file) ?? "").split("\n").entries()) {
     if (line.startsWith("## ")) isClaim = line === "## What holds";
-    if (!isClaim || !line.startsWith("- ") || /\]\([^)]+\.test\.ts\)/.test(line)) continue;
-    const problem = "a claim without a test";
-    found.push({ rule: "claims", file, line: index + 1, problem, fix: "link to its test" });
+    if (!isClaim || !line.startsWith("- ")) continue;
+    const tests = [...line.matchAll(/<!--test:(\S+?)-->/g)].map(([, path = ""]) => path);
+    if (tests.length > 0 && tests.every((path) => files.has(path))) continue;
+    const problem = "a claim without a test, or with a test that does not exist";
+    const fix = "put <!--test:PATH--> after it, with the path from the repository's root";
+    found.push({ rule: "claims", file, line: index + 1, problem, fix });
   }
   return found;
 };

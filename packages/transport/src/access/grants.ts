@@ -40,6 +40,15 @@ const keySpaceKinds: readonly ResourceKind[] = [
  * Four grants name no resource: `list:data` shows the names of everything in the key space, `keep:data` lets a node be
  * a data node and includes every right in the key space, `operate:node` allows actions on nodes, and reading and
  * changing all collections, queues and event logs, and `*` grants everything.
+ *
+ * `write:collection` includes clearing a collection, raising its `limit` or `keepHighest`, and reserving its keys.
+ * `add:queue` and `append:log` can give a new queue or log its retention, but cannot change that of an existing one.
+ * If an id is taken, the node learns the state of that job or the offset of that event, but no value, result or error.
+ * `add:queue` includes child jobs, whose results their parent gets. With `work:queue`, a worker also stores the
+ * queue's rate limit and concurrency, and can raise its retention and its duplicate window.
+ *
+ * The outbox and the gateway attach maps such as `mails##outbox.receipts` to their targets. A grant names such a map
+ * by the part after `##`, and a write also needs the right to add to the target.
  */
 export type Grant =
   | {

@@ -4,6 +4,8 @@ import { checkInteger, checkOptions, type OptionNames } from "@mosaik/primitives
  * How much of the shared data a peer may use. Each limit is a positive integer. If several of the
  * peer's tickets set the same limit, the lowest value applies. A peer chooses which tickets it
  * shows, so put the limits into the ticket that has the grants.
+ *
+ * A peer that shows a ticket with an unknown or malformed limit is refused.
  */
 export interface TicketLimits {
   /**

@@ -4,6 +4,10 @@ import { reachabilityLimits as limits } from "../config.ts";
 /**
  * The addresses at which peers say that they have reached this node. A peer can lie, so each peer stands for one
  * address at most. An address stays when its testers leave, because it is needed most when a seed has stopped.
+ *
+ * All peers together can add four addresses. Each has the node's own port, is neither loopback nor link-local, and
+ * counts only after a direct connection from its tester has arrived. The node cannot see which address was dialled, so
+ * a liar can keep its address alive while it stays connected. A refusal at such an address never counts as a crash.
  */
 export class ConfirmedAddresses {
   readonly #addresses = new Map<string, { readonly testers: Set<PeerId>; failures: number }>();
