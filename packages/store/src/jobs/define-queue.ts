@@ -45,7 +45,10 @@ export interface JobKeyLimits {
 export interface QueueOptions<Value, Result, Input = Value, Returned = Result>
   extends SpaceOptions,
     QueueSettings {
-  /** The schema of the jobs' values, from any Standard Schema library. Use `z.void()` for jobs without a value. */
+  /**
+   * The schema of the jobs' values, from any Standard Schema library. Use `z.void()` for jobs without a value.
+   * Then call `add()`, and pass `undefined` where a value is expected, as in `addMany` or before options.
+   */
   readonly schema: SchemaOption<Value, Input>;
   /**
    * The schema of the handler's result. A result that does not match it or cannot be stored makes the
@@ -67,6 +70,10 @@ export interface QueueOptions<Value, Result, Input = Value, Returned = Result>
    *
    * `"fail"` applies if the node that adds the job or the worker that runs it says so. Default: what
    * a worker of the queue has stated last, and `"retry"` for a new queue.
+   *
+   * The option of a job comes first. Calling `schedule` or `sendFailuresTo` counts as adding. To turn `"fail"` off,
+   * state `"retry"`, because omitting the option keeps it. A job that was only assigned to a dead worker, or that is
+   * declined, is not interrupted.
    */
   readonly interrupted?: "retry" | "fail" | undefined;
   /**

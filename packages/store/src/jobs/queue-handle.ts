@@ -91,8 +91,8 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
    * **at least once**: it runs again if its handler throws or its worker is lost, so handlers
    * should be idempotent.
    *
-   * If the handler's result does not match the `result` schema, cannot be encoded or exceeds 256
-   * KiB, the job becomes a dead letter at once, so that its work is not repeated.
+   * If the queue has a `result` schema, and the handler's result does not match it, cannot be encoded
+   * or exceeds 256 KiB, the job becomes a dead letter at once, so that its work is not repeated.
    *
    * @param handler - Receives the job's value and a {@link JobRun}, and returns the job's result.
    * @throws `TypeError` for an unknown option, and `RangeError` for an option that is out of range.
@@ -118,6 +118,16 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
    * Values, results and progress are copied, so they must be plain data, which includes dates,
    * maps, sets and buffers. While the module cannot be loaded, the worker takes no jobs, and its
    * node reports the problem `thread.failed`.
+   *
+   * A `URL` in a value is refused, and an instance of your own class arrives as a plain object. Errors keep their
+   * name, message, stack, cause and fields, and `PermanentError` and `RetryLaterError` work as usual.
+   *
+   * An uncaught error, `process.exit()` and a heap beyond `maxHeapBytes` end only the thread. The process still ends
+   * if a native addon crashes or the machine runs out of memory. A synchronous native call, such as `execSync`, has
+   * to return before its thread can be terminated.
+   *
+   * The module's file has to exist at run time, so make it an entry point of your bundle. On Node.js 22, tsx does not
+   * compile the modules of threads.
    *
    * @param module - The module whose default export is the handler. The handler receives the job's
    * value and a {@link ThreadRun}.
@@ -161,6 +171,10 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
    * and workers, and every process may make this call when it starts. Meanwhile the target cannot be
    * dropped, and the two queues can only move to another space together. This node needs the grant
    * `manage:queue:NAME` for both. Workers need no grant for the target.
+   *
+   * The dead letter stays, and has another notice if it fails again after a retry. The notice of a workflow follows
+   * its compensations. No quota refuses a notice, but notices count against the quota, so give them a worker.
+   * Dropping this queue or restoring an older backup also removes the target.
    *
    * @param target - A queue in the same space, defined with {@link failureNoticeSchema} and the
    * default codec. Several queues may share it. `null` stops the notices. If it states a
@@ -220,6 +234,9 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
    * Sends a signal to a job, and resolves once the signal is stored. If the job is not waiting for
    * the signal yet, the signal is kept until it does. The node needs the grant `manage:queue:NAME`.
    *
+   * If no wait ever takes the signal, the worker logs it when the job completes. The leading data node logs it if the
+   * job fails or is cancelled, and whenever a job is deleted with it.
+   *
    * @param signal - The definition from {@link defineSignal}, or only its name. If you pass a name,
    * the value is not validated until the job's worker reads it, and is dropped if it does not fit.
    * @param value - At most 256 KiB when encoded.
@@ -262,6 +279,8 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
    *
    * If the job completes without receiving the signal, one successor is added, which gets all signals
    * that are left. If the successor completes without receiving any, it becomes a dead letter.
+   *
+   * A cancelled job starts no successor.
    *
    * @param signal - As in {@link signal}, and so is `value`.
    * @param job - The `value` and the options of the job. They are used if the job is added, and those

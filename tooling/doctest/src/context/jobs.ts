@@ -6,6 +6,11 @@ const Mails = defineQueue("mails", { schema: z.object({ to: z.string() }) });
 const Orders = defineQueue("orders", { schema: z.object({ item: z.string(), price: z.number() }) });
 const Reports = defineQueue("reports", { schema: z.string() });
 
+async function sendMail(
+  _to: string,
+  _options?: { idempotencyKey?: string; signal?: AbortSignal },
+): Promise<void> {}
+
 export const context = {
   Approval: () => defineSignal("approval", { schema: z.boolean() }),
   Labels: () => defineQueue("labels", { schema: z.string(), result: z.string() }),
@@ -19,6 +24,6 @@ export const context = {
     charge: async (_amount: number, _options: { idempotencyKey: string }) => ({ id: "payment-1" }),
     refund: async (_id: string, _options: { idempotencyKey: string }) => {},
   }),
-  sendMail: () => async (_to: string, _options?: { signal?: AbortSignal }) => {},
+  sendMail: () => sendMail,
   to: () => "ann@example.com",
 } satisfies Context;

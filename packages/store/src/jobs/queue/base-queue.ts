@@ -122,6 +122,8 @@ export interface RetryOptions extends WaitOptions {
    * If true, even the failed steps that the handler has caught and moved on from get new attempts.
    * Use it for a handler that goes on after failed items, and throws its own error at the end.
    * Default: false.
+   *
+   * A caught failure that the job's error has as a `cause` is retried in any case.
    */
   readonly includeCaught?: boolean | undefined;
 }
@@ -306,6 +308,8 @@ export class BaseQueue<Value, Result, Input> {
 
   /**
    * Returns a snapshot of a job, or `undefined` if the queue has no job with this id.
+   *
+   * An id of more than 256 characters is a `RangeError`.
    *
    * @throws `UNREADABLE_VALUE` if the job's value does not match this node's schema.
    * @example
@@ -703,6 +707,9 @@ export class BaseQueue<Value, Result, Input> {
    * The call replaces any schedule with the same name, so every node can safely make it at startup.
    * If the data nodes were down, a single job makes up for all missed runs. Runs are skipped while
    * the previous job has not ended (see `overlap`), and while the queue is draining or full.
+   *
+   * A queue can have many schedules, such as one for each customer. Those that are due together may start late, so do
+   * not give them `missed: "skip"`. Jobs are also added late while the data nodes have no leader.
    *
    * @param name - 1 to 200 characters.
    * @param times - A cron expression such as `0 3 * * *`, or an interval such as `{ everyMs: 90_000 }`.

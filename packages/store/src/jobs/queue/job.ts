@@ -51,6 +51,8 @@ export interface JobStatus<Result = unknown> {
   /**
    * The name and the message of the last error and of its causes, without stacks. {@link Queue.attempts}
    * returns earlier errors. While a step is being retried, this is the error of that step.
+   *
+   * It stays after a later attempt has succeeded, so check `state`.
    */
   readonly error: string | undefined;
   /**
@@ -140,6 +142,8 @@ export interface JobRetry {
   /**
    * The longest delay, in milliseconds. Default: no limit if both `attempts` and `backoffMs` are given,
    * here or in the queue's definition. Otherwise 2 minutes, or `backoffMs` if that is longer.
+   *
+   * Set it if you give `backoffMs` together with `attempts: Infinity`.
    */
   readonly maxBackoffMs?: number | undefined;
 }
@@ -152,6 +156,8 @@ export interface JobOptions {
    * has the job. **Set an id if you may add a job twice**, for example after `UNKNOWN_OUTCOME`.
    * A duplicate with another value logs a warning. Default: a new, unique id that starts with
    * the time.
+   *
+   * A node that may not read the queue gets that warning only if it has itself added the original.
    */
   readonly id?: string | undefined;
   /**
@@ -165,6 +171,9 @@ export interface JobOptions {
    * a time, in the order in which they were added, unless the queue's `perKey` allows more.
    * Different keys take turns. A job holds its key from its first start until it ends, **even while
    * it sleeps or waits for a retry**. Default: no key.
+   *
+   * Keys need no setup, and an idle key takes no space. A key with many waiting jobs delays another key by one job at
+   * most. Jobs without a key take their turns together.
    */
   readonly key?: string | undefined;
   /**
@@ -208,6 +217,9 @@ export interface JobOptions {
    * the new job. In all of these cases, the new job gets the signals that were not received, and
    * keeps the `key` unless it names another. A job that has ended is deleted, even a dead letter,
    * unless it has steps to undo or was `interrupted`. Default: false.
+   *
+   * A replacement has all of its own attempts. The leading data node logs a warning if a waiting replacement deletes
+   * a dead letter, or if a `step.transaction` of the old job replaces it in turn.
    */
   readonly replace?: boolean | undefined;
   /**

@@ -27,6 +27,9 @@ export interface ScheduledRunOptions extends Omit<ElectionOptions, "spread">, Cr
    * What happens to a run whose node dies, or that throws after its signal has aborted or its node has begun to
    * close. With `"retry"`, the run starts again with the same `scheduledAt`, up to three times in total. With
    * `"skip"`, a scheduled time never starts twice. Default: `"retry"`.
+   *
+   * A run is also interrupted if its end cannot be recorded before another node takes over. A `PermanentError` in a
+   * closing node is no interruption. With `"skip"`, a crash can leave a run unfinished.
    */
   readonly interrupted?: "retry" | "skip" | undefined;
 }
@@ -54,6 +57,9 @@ export interface Schedules {
    * A run that returns counts as finished, even if its signal has aborted. To have an aborted run
    * repeated on the next node, throw, for example with `signal.throwIfAborted()`. A closing node
    * lets the current run finish, and aborts its signal only near the deadline of `node.close()`.
+   *
+   * The two day fields of an expression are joined with OR unless one is `*`, even if one is a step. Scheduled times
+   * that are left out are logged as a warning.
    *
    * @param name - any string of 1 to 512 bytes.
    * @param times - a cron expression such as `0 3 * * *`, or an interval such as `{ everyMs: 90_000 }`.

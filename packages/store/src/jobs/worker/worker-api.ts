@@ -113,7 +113,12 @@ export interface JobRun extends JobSteps {
   ): Promise<Value>;
 }
 
-/** A function that runs a job and returns its result. If it throws, the attempt has failed. */
+/**
+ * A function that runs a job and returns its result. If it throws, the attempt has failed.
+ *
+ * An error after the node has begun to close postpones the job instead, and the worker starts nothing more.
+ * `PermanentError`, `RetryLaterError` and `timeoutMs` keep their meaning then.
+ */
 export type JobHandler<Value, Result> = (value: Value, run: JobRun) => Result | PromiseLike<Result>;
 
 /** Options of {@link Queue.work}. */

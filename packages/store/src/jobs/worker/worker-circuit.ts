@@ -20,6 +20,10 @@ interface CircuitHost {
 /**
  * Runs the circuit breaker of a worker, and reports the worker if it keeps failing. It refuses no job, because only the
  * queue knows whether another worker could take it.
+ *
+ * An open circuit allows the first trial after a second, and further trials after waits that double up to 30 seconds.
+ * A trial that takes longer than 30 seconds is followed by the next. A failed retry, and an error that does not count
+ * as a failure, use up no trial. A job that every healthy worker has declined ignores the circuits.
  */
 export class WorkerCircuit {
   readonly #context: ServiceContext;

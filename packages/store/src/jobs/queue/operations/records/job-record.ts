@@ -21,6 +21,11 @@ import { isOutputKey, queueKeys, valueKey } from "./queue-keys.ts";
  * - `completed`: its handler has returned.
  * - `failed`: it is a dead letter, and runs again only if it is retried.
  * - `cancelled`: it was cancelled, and runs again only if it is retried.
+ *
+ * A running job goes straight back to `waiting` if its worker is lost, closes or gives it back, if its backoff or
+ * wait is already over, or if it is postponed with `pauseQueue`. A waiting job completes if a lost run reports its
+ * result before another run has started. A workflow with steps to undo waits and runs again before it is `failed` or
+ * `cancelled`.
  */
 export type JobState =
   | "waiting"

@@ -19,7 +19,16 @@ import { queueKeys } from "../records/queue-keys.ts";
 import { mayGetJobs } from "./choosing-workers.ts";
 import type { QueueWrite } from "./queue-write.ts";
 
-/** The worker for a job that would go to `usual` if it were no retry. It is `undefined` if the job should wait. */
+/**
+ * The worker for a job that would go to `usual` if it were no retry. It is `undefined` if the job should wait.
+ *
+ * Whether a retry avoids its worker was decided at the failure, so a success during the backoff changes nothing. An
+ * attempt that has postponed itself does not wait again, and neither does a job that has lost two runs. The waits of
+ * the jobs of one key add up, and a long job of a lower priority can take the free worker meanwhile.
+ *
+ * For a step, the rule applies when its backoff ends. Its handler is then handed over, unless it holds a lock or is
+ * busy, and the job still goes before the waiting jobs of all priorities.
+ */
 export function workerForRetry(
   queue: QueueWrite,
   job: JobRecord,
