@@ -12,6 +12,9 @@ interface Retained<Run> {
  * The suspended runs that a worker keeps during short sleeps, by their tokens. Their jobs queue up like any others, so
  * these runs can be dropped at any time. Such a job prefers this worker only if the worker has just announced that it
  * retains runs.
+ *
+ * A sleep is short if it lasts up to 10 seconds, plus 10 ms for each step and wait so far. There is room for 1,000
+ * runs, whose values and records may have 64 MiB.
  */
 export class RetainedRuns<Run extends { readonly bytes: number }> {
   readonly #clock: Clock;

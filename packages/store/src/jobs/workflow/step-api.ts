@@ -144,6 +144,10 @@ export interface SendSignalOptions extends WaitOptions {
    * signal is not sent again if one with the same name and `id` was sent to the same job id within the
    * queue's `duplicateWindowMs`, even if that job has ended or was replaced since. `remove` forgets
    * the ids of a job's signals. Default: none, so every call sends a signal.
+   *
+   * Repeating an `id` with another value logs a warning. Repeating it rejects with `REJECTED` if the job has lost its
+   * signals since, because it was undone and restarted, or was replaced or expired after it had failed or been
+   * cancelled. Use a new `id` to send the signal again.
    */
   readonly id?: string | undefined;
 }
@@ -184,6 +188,14 @@ export interface JobSteps {
    * where it is during the backoff, and another job uses its slot. Steps may run in parallel, and the
    * job does not end while one of them is running. If the handler returns without awaiting a function whose next
    * step is open, as in `forEach(async …)`, the job becomes a dead letter that undoes nothing.
+   *
+   * The copy of an error also keeps the text in the data of an error that a function declares. It has a date as its
+   * ISO text, and lacks instances of classes without `toJSON`, such as sockets. `JSON.stringify` shows omitted text
+   * as `"[omitted]"`.
+   *
+   * During a backoff, the job is `sleeping` with the step's `error`, and each failure counts among the queue's failed
+   * attempts. No step starts after the handler has returned, and the worker logs each step that it refuses. Your own
+   * listener for `unhandledRejection` also sees the rejection of a step that nobody awaits.
    *
    * @returns A copy of the result, as superjson decodes it. A result that cannot be encoded or
    * exceeds 256 KiB makes the job a dead letter.
