@@ -178,7 +178,15 @@ export interface FunctionOptions<
    * `serve({ allow })` and `call({ peers })` apply as well. Default: all nodes of the network.
    */
   readonly allow?: FunctionPolicy;
-  /** The codec of all values. Default: superjson. */
+  /**
+   * The codec of all values. Default: superjson.
+   *
+   * With the default codec, values travel packed, without names and types, if both nodes derive the same form from
+   * their Zod 4 schemas. That is decided separately for the input and the output, and changes no value or error. The
+   * first inputs to a handler, the input of `callAll` and the data of declared errors are never packed. The limit of
+   * 4 MiB applies to a value's size as superjson, but the limits on pending inputs and unread items count the bytes
+   * as encoded.
+   */
   readonly codec?: Codec;
   /**
    * The version of the schemas, an integer from 0 to 65,535. Increase it for every change that old
@@ -191,6 +199,11 @@ export interface FunctionOptions<
    * its handler is lost or has been silent for 5 to 8 seconds, and the first answer wins. Once two
    * handlers have died or fallen silent with a call, it goes to no third, because its input may be the
    * cause. Default: false, so the caller gets `UNKNOWN_OUTCOME` instead.
+   *
+   * A call is repeated only until it has begun to stream, and never after its handler has thrown. A leader that is
+   * replaced counts as one of the two handlers, and handlers that fail at the same moment count once. A handler does
+   * not count if it refuses the call, is closing gracefully, or was lost before the call was sent. A harmless call
+   * also fails if it meets two separate faults, or runs beside a fatal call on both of its handlers.
    */
   readonly idempotent?: boolean;
   /**
@@ -199,6 +212,14 @@ export interface FunctionOptions<
    * begins to close, or when either node takes the other for lost, which is after 5 to 8 seconds of
    * silence. The caller gets `UNKNOWN_OUTCOME`, and should call again. Default: false, so a running
    * call gets time to finish, as a download needs.
+   *
+   * The caller first reads the items that have arrived. `data.reason` is `closed` after a close, and `lost` after a
+   * crash or silence. That holds even if the generator returns normally after its signal has aborted, but a generator
+   * that returns earlier ends its call normally. A closing node refuses new subscriptions, even its own.
+   *
+   * You can add or remove this option without a new `version`. While the definitions differ, the handler's decides
+   * what a close does, and the caller's decides the message and what counts as a failure. A node with the option ends
+   * the call when either node takes the other for lost.
    *
    * @example
    * ```ts
@@ -219,6 +240,9 @@ export interface FunctionOptions<
    * leaves, is full or cannot be reached, new calls go to another handler while earlier calls are
    * still running. A single handler also runs the calls of a key concurrently. For exclusive work,
    * use `node.elect`, or a consumer group of a stream with `partitionBy`.
+   *
+   * A lock beside `shardBy` cannot protect state in memory, because the calls move to a new handler while the old
+   * handler keeps the lock. Consecutive failures with the same key move only that key.
    */
   readonly shardBy?: (input: Input) => string;
 }

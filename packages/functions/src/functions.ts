@@ -167,6 +167,10 @@ export class Functions {
    * If the function of `group.lead` or `node.elect` calls this, the served function closes with that
    * leadership, and callers leave it as soon as they know that a later leader serves the function.
    *
+   * Callers compare only the leaders of the same group or election, and a group that was founded again, recovered or
+   * restored is another group. A later leader counts only while it serves the function, and only if its node passes
+   * `peers` and `allow.serve`. In a planned hand-over, running calls get at least as long as the leader's function.
+   *
    * @param handler - Receives the validated input and a {@link CallContext}, and returns the
    * output.
    * @returns The served function. Close it to stop serving.

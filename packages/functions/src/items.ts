@@ -16,6 +16,15 @@ export interface ItemsSchema<Item, Input = Item>
  * Creates the schema of a streamed input or output. The function then takes or returns an async
  * iterable. Items are sent with backpressure, only as fast as the other end reads them.
  *
+ * The items of an input are read from their source only after a handler has accepted the call. An input or output can
+ * also be a Node.js stream, such as `createReadStream(path)`, or a web stream. If an input fails, the call rejects
+ * with its error. When a call ends early, its streams are destroyed or cancelled, even while they are idle. If the
+ * input is an HTTP request, your server can still respond to it.
+ *
+ * An input that the call has not begun to read stays open, so pass it to another call or close it yourself. If it is
+ * a `readline` interface, continue it with `for await`. A stream or generator that a call has read is refused with a
+ * `TypeError`, so create a new one for each retry.
+ *
  * @example
  * ```ts
  * const Words = defineFunction("words", { input: z.string(), output: itemsOf(z.string()) });

@@ -111,7 +111,11 @@ export class KnownHandler implements HandlerLoad {
   }
 }
 
-/** The nodes that serve one function according to the catalog, and the choice between them. */
+/**
+ * The nodes that serve one function according to the catalog, and the choice between them.
+ *
+ * After a minute without calls of the function, the caller forgets its handlers and their statistics.
+ */
 export class KnownHandlers {
   readonly identity: FunctionIdentity;
   readonly #environment: FunctionsEnvironment;

@@ -3,7 +3,12 @@ import { FailureWatch, OverloadWatch } from "@mosaik/transport/internal";
 import type { FunctionsEnvironment } from "../config.ts";
 import type { AnyFunction } from "../define-function.ts";
 
-/** Reports the handler of a served function in the status of its node, while it keeps failing or is overloaded. */
+/**
+ * Reports the handler of a served function in the status of its node, while it keeps failing or is overloaded.
+ *
+ * A call is neither a success nor a failure if its caller cancels it before any answer or item, or if it is a
+ * subscription that a close ends. A function is overloaded if it refuses calls in every ten seconds of a minute.
+ */
 export class HandlerHealth implements Disposable {
   readonly #definition: AnyFunction;
   readonly #problems: Disposable;

@@ -22,6 +22,8 @@ interface Turn {
  * 4. A refusal prolongs the shedding only if the function has recently kept its process busy. A call
  *    can also grow old on the wire, and an idle function would otherwise refuse slow uploads and
  *    distant callers for good.
+ *
+ * A call is old once it has used half of its timeout between being sent and starting. Streaming calls are never shed.
  */
 export class LoadShedder {
   readonly #clock: Clock;

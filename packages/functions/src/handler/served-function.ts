@@ -66,6 +66,8 @@ export interface ServeOptions {
   /**
    * Decides which peers may call this handler. `allow.call` of the definition applies as well.
    * Default: all nodes of the network.
+   *
+   * The rule may be asynchronous, and a call runs only after it has returned `true`.
    */
   readonly allow?: PeerRule;
   /**
@@ -75,6 +77,9 @@ export interface ServeOptions {
    * calls that the pool completes in about two seconds. Default: 16,384, and a function whose
    * calls miss their deadlines in a saturated process starts only as many as it can finish. Any
    * value turns that off.
+   *
+   * A call keeps its place until its handler returns, even after its caller has given up. Only a call with a streamed
+   * output frees its place as soon as it is cancelled or times out, so more generators than this can run for a while.
    */
   readonly maxConcurrent?: number;
   /**

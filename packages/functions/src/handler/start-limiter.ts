@@ -24,6 +24,9 @@ interface Streak {
  * 4. The pace is the most calls that have ended in one short slice of time. Calls that compute end
  *    one after the other, so this is their capacity. Cheap calls that other work has held up end all
  *    at once, so their pace stays ahead of their demand.
+ *
+ * Calls from the function's own node are not limited. While other work stalls the process, a cheap function that has
+ * missed a deadline takes its usual load, but may refuse a sudden burst.
  */
 export class StartLimiter implements Disposable {
   readonly #clock: Clock;
