@@ -103,6 +103,7 @@ export interface StreamWorkOptions<Item = unknown> extends Pick<ConsumeOptions, 
    * If it throws a `RetryLaterError`, the handler runs again after that wait. It is skipped if the subscription has
    * ended, and the group then gets the item again. `close()` waits for it as for a handler. Its `run` is that of a
    * single item, also with `workBatches()`.
+   *
    * Default: none, so the item is tried again like any other that fails, because a stream has nowhere to keep it.
    */
   readonly onDeadLetter?: DeadLetterHandler<Item>;
