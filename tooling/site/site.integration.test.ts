@@ -63,10 +63,11 @@ test("no link has a placeholder in it", () => {
   expect(found.map(([path]) => path)).toEqual([]);
 });
 
-test("the list of guides has every guide", () => {
-  const guides = [...pages.keys()].filter((path) => /^\/(guides|operations)\/(?!index)/.test(path));
-  const [list = ""] = /<main.*<\/main>/s.exec(pages.get("/guides/index.html") ?? "") ?? [];
-  expect(guides.filter((path) => !list.includes(`href="${path}"`))).toEqual([]);
+test("no page shows a mark that names a test", () => {
+  const shown = [...pages].filter(
+    ([path, html]) => !/^\/(source|project\/tooling)\//.test(path) && html.includes("!--test:"),
+  );
+  expect(shown.map(([path]) => path)).toEqual([]);
 });
 
 test("the API reference shows a method with its signature, errors and example", () => {
@@ -128,7 +129,7 @@ describe.skipIf(executablePath === undefined)("in a browser", () => {
     "/learn/documents.html",
     "/guides/jobs.html",
     "/coming-from/bullmq.html",
-    "/reference/index.html",
+    "/reference/problems.html",
     "/api/transactions.html",
     "/compare.html",
     "/source/examples/custom-service.ts.html",
@@ -184,10 +185,10 @@ async function firstResult(query: string): Promise<string | undefined> {
 }
 
 test.each([
-  ["ttl", "guides/cache"],
+  ["ttl", "guides/maps"],
   ["transaction", "guides/transactions"],
   ["lock", "guides/locks"],
-  ["cache", "guides/cache"],
+  ["cache", "guides/maps"],
   ["dead letter", "guides/jobs"],
   ["cron", "guides/cron"],
   ["workflow", "guides/workflows"],
@@ -196,7 +197,7 @@ test.each([
   ["next.js", "guides/web-frameworks"],
   ["nestjs", "guides/web-frameworks"],
   ["jest", "guides/testing"],
-  ["opentelemetry", "guides/tracing"],
+  ["opentelemetry", "operations/monitoring"],
   ["backup", "operations/backup"],
   ["leader election", "guides/locks"],
   ["pub/sub", "guides/topics"],
@@ -208,8 +209,8 @@ test.each([
 
 test("a link to a document leads to its page, and any other link to its file", () => {
   const from = "docs/learn/documents.md";
-  expect(targetOf(from, "../guides/README.md")).toEqual({
-    page: "guides/index.md",
+  expect(targetOf(from, "../design/README.md")).toEqual({
+    page: "design/index.md",
     hash: "",
   });
   expect(targetOf(from, "../../STYLE.md#names")).toEqual({

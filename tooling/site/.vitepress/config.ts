@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { defineConfig } from "vitepress";
 import { pageOf } from "../src/links.ts";
-import { landingPage, layouts, siteLinks, slugify } from "../src/markdown.ts";
+import { hiddenTestMarks, landingPage, layouts, siteLinks, slugify } from "../src/markdown.ts";
 import { options, searchable, searchOptions } from "../src/search.ts";
 import { sidebarsOf } from "../src/sidebar.ts";
 import { SourceLinks } from "../src/source-pages.ts";
@@ -21,7 +21,7 @@ const hero = {
   image: { src: logo, alt: "" },
   actions: [
     { theme: "brand", text: "Get started", link: "/start" },
-    { theme: "alt", text: "Guides", link: "/guides/" },
+    { theme: "alt", text: "Concepts", link: "/concepts" },
     { theme: "alt", text: "Compare", link: "/compare" },
   ],
 };
@@ -52,6 +52,7 @@ export default defineConfig({
     config: (md) => {
       siteLinks(md, root, sources);
       layouts(md);
+      hiddenTestMarks(md);
       landingPage(md);
     },
   },
@@ -76,12 +77,12 @@ export default defineConfig({
     nav: [
       {
         text: "Guides",
-        link: "/guides/",
+        link: "/guides/discovery",
         activeMatch: "^/(start|guides|operations|security|coming-from)",
       },
-      { text: "Tutorials", link: "/learn/", activeMatch: "^/learn/" },
-      { text: "Reference", link: "/reference/", activeMatch: "^/(reference|api)/" },
-      { text: "Rules", link: "/rules" },
+      { text: "Tutorials", link: "/learn/order-flow", activeMatch: "^/learn/" },
+      { text: "Reference", link: "/reference/defaults", activeMatch: "^/(reference|api)/" },
+      { text: "Concepts", link: "/concepts" },
       { text: "Guarantees", link: "/guarantees" },
       { text: "Compare", link: "/compare", activeMatch: "^/(compare|benchmarks)" },
       {

@@ -43,11 +43,11 @@ const task = (page: string, title: string, guide: string, files: RegExp): Task =
 });
 
 export const tasks: readonly Task[] = [
-  task("nodes", "Nodes", "guides/nodes", /^mosaik\/|^transport\/src\/node/),
+  task("nodes", "Nodes", "operations/configuration", /^mosaik\/|^transport\/src\/node/),
   task("jobs", "Job queues", "guides/jobs", /^store\/src\/jobs\//),
   task("event-logs", "Event logs", "guides/event-logs", /^store\/src\/replay\//),
   task("workflows", "Workflows", "guides/workflows", /^store\/src\/jobs\/workflow\//),
-  task("collections", "Collections", "guides/collections", /^store\/src\/collections\//),
+  task("collections", "Collections", "guides/maps", /^store\/src\/collections\//),
   task("transactions", "Transactions", "guides/transactions", /^store\/src\/client\/transaction\//),
   task(
     "locks",
@@ -55,11 +55,11 @@ export const tasks: readonly Task[] = [
     "guides/locks",
     /^store\/src\/(client\/lock|engine\/lock|jobs\/schedule)\//,
   ),
-  task("data-nodes", "Data nodes", "guides/nodes", /^store\//),
+  task("data-nodes", "Data nodes", "operations/configuration", /^store\//),
   task("topics", "Topics", "guides/topics", /^streams\/src\/topics\//),
   task("presence", "Presence", "guides/topics", /^streams\/src\/presence\//),
   task("streams", "Streams", "guides/streams", /^streams\//),
-  task("views", "Views", "guides/event-logs", /^store\/src\/replay\/view\//),
+  task("views", "Views", "guides/views", /^store\/src\/replay\/view\//),
   task("functions", "Functions (RPC)", "guides/functions", /^functions\//),
   task("adapters", "Adapters", "guides/redis-adapters", /^adapters\//),
   task("gateway", "HTTP gateway", "guides/http-gateway", /^adapters\/src\/gateway\//),

@@ -2,6 +2,7 @@ import { relative } from "node:path";
 import { container } from "@mdit/plugin-container";
 import type { MarkdownRenderer } from "vitepress";
 import { targetOf } from "./links.ts";
+import { testMark } from "./manual.ts";
 import type { SourceLinks } from "./source-pages.ts";
 
 /** Makes links between files of the repository lead to the right place in the site. */
@@ -33,6 +34,13 @@ export function layouts(md: MarkdownRenderer): void {
     if (title === undefined || around?.type !== "container_compare_open") return html;
     return `<figure><figcaption>${md.utils.escapeHtml(title)}</figcaption>${html}</figure>`;
   };
+}
+
+/** Drops the marks that name tests. They would be shown as text, because the site allows no HTML in Markdown. */
+export function hiddenTestMarks(md: MarkdownRenderer): void {
+  md.core.ruler.before("block", "test-marks", (state) => {
+    state.src = state.src.replace(testMark, "");
+  });
 }
 
 /** Drops the opening of `docs/README.md`, which is for readers of the repository. The site has a hero there. */

@@ -27,8 +27,11 @@ export const searchOptions = {
   boost: { title: 6, text: 1, titles: 1 },
   boostDocument: (id: string, term, stored) => {
     // Someone who searches for a word wants the guide before the tutorial, the reference or a design page.
-    const isGuide = /^\/(guides\/|operations\/|start|rules|guarantees|security)/.test(id);
-    const isBackground = /^\/(api|benchmarks|design|project)\/|defaults|protocols/.test(id);
+    const isGuide = /^\/(guides\/|operations\/|start|concepts|security)/.test(id);
+    const isBackground =
+      /^\/(api|benchmarks|design|project)\/|commands|defaults|guarantees|promises|protocols/.test(
+        id,
+      );
     const parents = stored?.["titles"] as readonly string[];
     const isPageTitle = parents.length === 0 && `${stored?.["title"]}`.toLowerCase().includes(term);
     if (isBackground) return 0.4;

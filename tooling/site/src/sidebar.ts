@@ -5,7 +5,7 @@ import { entryPoints, pageOfEntryPoint, tasks } from "./api-tasks.ts";
 
 type Item = DefaultTheme.SidebarItem;
 
-/** The sidebars, by the start of the path. The pages of a folder are those that its README lists, in that order. */
+/** The sidebars, by the start of the path. They have the pages that an index lists, in that order. */
 export function sidebarsOf(docs: string): DefaultTheme.SidebarMulti {
   const indexOf = (folder: string): string => readFileSync(join(docs, folder, "README.md"), "utf8");
   const folder = (text: string, name: string): Item => ({
@@ -13,8 +13,9 @@ export function sidebarsOf(docs: string): DefaultTheme.SidebarMulti {
     link: `/${name}/`,
     items: linksIn(name, indexOf(name)).filter(({ link }) => link.startsWith(`/${name}/`)),
   });
+  const manual = sectionsOf(indexOf(""));
   const reference = [
-    folder("Reference", "reference"),
+    ...manual.filter(({ items }) => items?.some(({ link }) => link?.startsWith("/reference/"))),
     {
       text: "API by task",
       items: tasks.map(({ title, page }) => ({ text: title, link: `/api/${page}` })),
@@ -26,8 +27,7 @@ export function sidebarsOf(docs: string): DefaultTheme.SidebarMulti {
     },
   ];
   return {
-    "/": sectionsOf(indexOf("guides"), "##"),
-    "/learn/": [folder("Tutorials", "learn")],
+    "/": manual,
     "/design/": [folder("Design", "design")],
     "/benchmarks/": [folder("Benchmarks", "benchmarks")],
     "/reference/": reference,
@@ -36,16 +36,13 @@ export function sidebarsOf(docs: string): DefaultTheme.SidebarMulti {
   };
 }
 
-/** The sections of the list of guides whose headings begin with `marks`. Subsections start collapsed. */
-function sectionsOf(text: string, marks: string): Item[] {
-  const [, ...sections] = text.split(`\n${marks} `);
-  return sections.map((section) => {
-    const subsections = sectionsOf(section, `${marks}#`);
-    return {
-      text: section.slice(0, section.indexOf("\n")),
-      items: subsections.length > 0 ? subsections : linksIn("guides", section),
-      ...(marks !== "##" && { collapsed: true }),
-    };
+/** The sections of the index that list pages. An entry is an item of a list that begins with a link. */
+function sectionsOf(index: string): Item[] {
+  const [, ...sections] = index.split(/^#{2,3} /m);
+  return sections.flatMap((section) => {
+    const items = linksIn("", section.match(/^- \[.*/gm)?.join("\n") ?? "");
+    const text = section.slice(0, section.indexOf("\n"));
+    return items.length === 0 ? [] : [{ text, items, collapsed: false }];
   });
 }
 
