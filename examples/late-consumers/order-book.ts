@@ -1,4 +1,4 @@
-// A feed of snapshots and deltas that can be recorded: see docs/guides/store.md.
+// A feed of snapshots and deltas that can be recorded: see docs/guides/views.md.
 import { defineEventLog, defineStream, defineView, type Node } from "mosaik";
 import { z } from "zod";
 

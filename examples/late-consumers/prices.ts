@@ -1,4 +1,4 @@
-// A feed that gives late consumers the latest price of each symbol: see docs/guides/store.md.
+// A feed that gives late consumers the latest price of each symbol: see docs/guides/views.md.
 import { defineStream, defineView, type Node, type View } from "mosaik";
 import { z } from "zod";
 

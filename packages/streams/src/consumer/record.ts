@@ -16,6 +16,19 @@ export interface RecordOptions extends Pick<ConsumeOptions, "peers"> {
   /**
    * What happens to the fields of an item that the schema of the stream or the log strips, such as those of a newer
    * producer. `"keep"` stores them, and `"drop"` leaves them out. Default: they are left out, and the node has a problem.
+   *
+   * A default, a changed value and a conversion by `previous` strip nothing. A schema that renames a field seems to
+   * strip the old name, so list that name in `convertedFields` of the log. If a schema changes the length of a list,
+   * the fields that it strips inside that list are neither noticed nor kept.
+   *
+   * `"keep"` stores the fields as they were sent. No schema has checked them, so a later schema must accept them in
+   * that form. An item is still stored without them, and with the problem, if the log would reject the event with
+   * them or read it differently, or if they are in a list in which a schema changes values, because the schema may
+   * have sorted it.
+   *
+   * The search for such fields costs next to nothing if the log stores an item as it was sent. If a schema adds or
+   * changes a value, or the log has another codec, the recorder decodes each item a second time, which can more than
+   * double its work. `"drop"` turns the search off, and suits a field that the schema omits on purpose.
    */
   readonly unknownFields?: "keep" | "drop" | undefined;
   /**

@@ -146,6 +146,9 @@ export class ConsumerGroup<Value> {
    * - **Skipping forward**, which is a move to `"latest"` or beyond the group's `nextOffset`, discards
    *   all unfinished events before the position. The result says how many.
    *
+   * If a group moves back to events that the log no longer has, its gap can include some that it is still finishing
+   * from its own copies.
+   *
    * @throws `NOT_FOUND` if there is no such group or offset.
    * @example
    * ```ts
@@ -164,6 +167,8 @@ export class ConsumerGroup<Value> {
 
   /**
    * Deletes the group with its position, its unfinished events and its dead letters.
+   *
+   * The log cannot be dropped either while one of its groups has workers.
    *
    * @returns Its last status, whose `lag` and `deadLetters` say what was discarded, or `undefined`
    * if there was no such group.

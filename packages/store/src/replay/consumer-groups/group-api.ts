@@ -60,6 +60,9 @@ export interface WorkEventsOptions extends Pick<WorkOptions, "leaseMs" | "signal
    * after the other without waiting for the data nodes, so a crash may repeat several of them, as in
    * 1, 2, 3, 1, 2, 3. With 1, an event starts only when the one before it is stored as completed,
    * which limits a key to a few hundred events a second. Default: 256.
+   *
+   * If a worker is lost, the events of its batch that were not stored as completed run again one at a time, and that
+   * loss counts against none of them.
    */
   readonly keyBatchSize?: number | undefined;
   /** Where the group begins if it does not exist yet. Default: `"first"`. */

@@ -31,6 +31,8 @@ export interface EventOptions {
   /**
    * Makes the append safe to repeat: for the log's `duplicateWindowMs`, another event with this id
    * is not appended. If its value differs, the node also logs a warning. It has 1 to 256 characters.
+   *
+   * A node that may not read the log logs that warning only if it has appended the original itself.
    */
   readonly id?: string | undefined;
   /**
@@ -51,6 +53,8 @@ export interface EventInfo {
   /**
    * For an event that a recorder has appended, the number of items that the log lacks between it and
    * the previous recorded item of its producer's run. It is 0 for all other events.
+   *
+   * In a consumer group, every attempt gets the same number, and so does the dead letter.
    */
   readonly missingBefore: number;
 }

@@ -130,6 +130,11 @@ export class EventLog<Value, Input = Value> {
    * new events as they are appended. A slow loop holds up nobody. The iteration outlasts outages of
    * the data nodes, unless `follow` is false. It ends when the signal aborts or the node closes.
    *
+   * A loop that has fallen behind fetches up to 4 MiB in each round trip. On a slow link, it asks for one page of 256
+   * KiB at a time, because other answers wait behind it. If a link suddenly turns slow, more may still be on its way,
+   * so a node that holds a lease fetches less, and with a lease of a few seconds it may fetch one page at a time. The
+   * loops of a node that wait for the same event share one request, and each gets its own copy of the value.
+   *
    * @throws `EVENTS_MISSED` if the retention has removed the next events and there is no `onGap`,
    * `UNREADABLE_VALUE` for an event that does not match the schema, `NOT_FOUND` for a start beyond
    * the end, and `DATA_LOST` if the events that were read have since been dropped or rolled back.
@@ -153,6 +158,14 @@ export class EventLog<Value, Input = Value> {
    * The worker is that of a job queue, and the ids in its events are offsets. So a handler can
    * throw `PermanentError` or `RetryLaterError`, an event that this release cannot read waits for
    * a worker that can, and an event that has crashed five workers becomes a dead letter.
+   *
+   * A lost worker does not use up `attempts`. Events that keep losing workers run on separate nodes, so that none is
+   * blamed for the crashes of another. An event that no worker can read loses no attempt, and becomes a dead letter
+   * after seven days.
+   *
+   * A worker fetches ahead what its handlers finish in two round trips, up to 512 events, and fewer on a slow link.
+   * If its handlers become slow, it gives those events back, usually within a second. A worker that closes finishes
+   * its running handlers and gives the other events back, so nothing is repeated.
    *
    * @throws `TypeError` or `RangeError` for a bad name or option.
    * @example

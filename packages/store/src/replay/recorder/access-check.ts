@@ -25,6 +25,11 @@ type Access = "unknown" | "permitted" | "refused";
 /**
  * Keeps the items of a restricted stream out of a log that every peer can read. The grants of the recorder's own node say
  * nothing about that, so it asks the data nodes. A reader can choose any of them, so it asks them all.
+ *
+ * A log is public if any data node has neither `admit` nor `grants`, or if its `grants` for `"*"` allow reading the
+ * log or working in one of its consumer groups. If a data node does not answer within five seconds, its last answer
+ * counts while it is in the catalog. Without such an answer, the other data nodes decide. A recorder that is refused
+ * falls behind like a consumer that does not read, and its `close()` does not wait for its items.
  */
 export class AccessCheck {
   readonly #access = new WatchSource<Access>("unknown");

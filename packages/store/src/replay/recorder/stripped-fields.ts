@@ -31,6 +31,9 @@ const nameLengthMax = 32;
 /**
  * Applies the option `unknownFields` of a recorder to the fields that a producer has sent, and that the schema of the
  * stream or the schema of the log strips. A field that a schema adds, or reads as another value, is not among them.
+ *
+ * The problem `recorder.drops-fields` names up to three fields of the first such item. For a stream that is
+ * `sensitive` or in a zone, only the node's log has the names.
  */
 export class StrippedFields<Item> implements Disposable {
   readonly #log: string;

@@ -80,6 +80,8 @@ export interface ViewOptions<From, Event, Value, Info, Part = Event, Previous = 
    * an error. The result must depend on nothing but the arguments. It may keep parts of the event,
    * and change `value` in place. It must not change an object that another entry holds, such as a
    * constant that it has assigned to both. The test kit checks that.
+   *
+   * The test kit sees an instance of a class through `toJSON`, or else through its public fields.
    */
   readonly reduce: (
     value: Value,
@@ -98,6 +100,9 @@ export interface ViewOptions<From, Event, Value, Info, Part = Event, Previous = 
    * needs {@link migrate}, the same name, the same log and a lower `version`, and may have a `previous`
    * itself. The events in that checkpoint keep the results of the earlier rules, even if the log still
    * has them. Default: a new version folds the log from its first event.
+   *
+   * If several versions have a checkpoint, the view takes the one that lacks the fewest of the events which the
+   * retention has removed. The newest version wins a tie. Each `migrate` along the chain is applied in turn.
    *
    * @example
    * ```ts
@@ -139,6 +144,8 @@ export interface ViewOptions<From, Event, Value, Info, Part = Event, Previous = 
    * classes. If it does not restore a value as it is, the view saves no checkpoint, which
    * becomes a problem of its node, and a value that needs it to be copied cannot be read. Default: superjson, which
    * restores neither two references to one object nor an object without a prototype.
+   *
+   * An entry may hold one `Date` twice, but a checkpoint restores two dates, so do not change such a date in place.
    */
   readonly codec?: Codec<Value> | Codec; // the second keeps a codec for any value from making the entries `unknown`
 }

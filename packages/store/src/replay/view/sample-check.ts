@@ -96,6 +96,12 @@ export async function findLastingDifference(
 /**
  * Finds an event for which a view gives other keys or values than its sample has, both as the event is read now and as the
  * sample has stored it. If the stored event still gives its result, only the schema has changed, for example by a new field.
+ *
+ * The check therefore misses a schema that converts a field in another way, and code that acts only if a new field is
+ * present. A sample without a stored event is checked only with the event as it is read now, and of large entries
+ * only the keys are compared. Fractions that differ by less than one part in 10¹² are equal, because versions of Node
+ * round `Math.pow` differently. A checkpoint loads unchecked if it has no samples, or the log no longer has their
+ * events.
  */
 export function findOtherResult<Value>(
   view: VersionedView<Value>,

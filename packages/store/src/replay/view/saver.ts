@@ -47,7 +47,12 @@ interface SaveFailure {
   readonly retryAtMs: number;
 }
 
-/** Decides when a view saves its checkpoint, and reports if nobody does. */
+/**
+ * Decides when a view saves its checkpoint, and reports if nobody does.
+ *
+ * It also saves during a long first fold. The problem of a checkpoint that nobody advances begins after 30 seconds
+ * for a small view. A missing grant is not a problem.
+ */
 export class CheckpointSaver<Value> {
   /** The checkpoint of the view. Its requests end with the saver, which can be after the view has closed. */
   readonly checkpoints: ViewCheckpoints<Value>;
@@ -91,6 +96,10 @@ export class CheckpointSaver<Value> {
   /**
    * Saves for the last time, if the retention could otherwise remove events that no checkpoint has. It never rejects.
    * The retention does not wait for a view that is away, and nobody knows whether another node will still save.
+   *
+   * Of the nodes that close together, one saves. A view does not save if it has stopped, has read a field through a
+   * fallback, lacks the grant, or finds an equally advanced checkpoint. It gives up without a connected data node,
+   * after two seconds without an answer, and at the node's deadline.
    */
   async close(): Promise<void> {
     const phase = this.#phase;

@@ -67,6 +67,8 @@ interface Unseen {
  * {@link size} and {@link entries} throw `UNAVAILABLE` until `when.ready()` is met, the view's
  * {@link error} once it has stopped, and `CLOSED` once it is closed. {@link unchecked} answers even then.
  * If the log itself lacks items of a recorded stream, the view answers, and is {@link partial}.
+ *
+ * A view can have as many entries as a `Map`, which is 16.7 million in Node.js.
  */
 export abstract class View<Value> implements ViewEntries<Value> {
   readonly #name: string;
@@ -117,7 +119,12 @@ export abstract class View<Value> implements ViewEntries<Value> {
     };
   }
 
-  /** The number of events or items that the view is known to lack. */
+  /**
+   * The number of events or items that the view is known to lack.
+   *
+   * For a log, these are the events that the view has lost to the retention, plus the log's `missingItems`.
+   * `when.ready()` and `catchUp()` wait for this number as they do for events.
+   */
   abstract readonly missed: number;
 
   /** True unless the view is known to lack nothing. */
