@@ -170,7 +170,15 @@ export class Contender implements Disposable {
   }
 }
 
-/** Runs the transactions that wait for one entry in rounds, each with one snapshot and one frame of commits. */
+/**
+ * Runs the transactions that wait for one entry in rounds, each with one snapshot and one frame of commits.
+ *
+ * Each transaction keeps its own commit, version, watch event, limits, timeout, lock and asynchronous context. A read
+ * whose key changes with each attempt takes a round trip of its own. A callback shares no round trip if it reads a
+ * range, a size, the result of an `incrementAtCommit` or an entry with a new TTL that a transaction before it writes,
+ * because it waits for that commit. A slow link makes no transaction leave the line, and a callback that takes longer
+ * than 500 ms reserves nothing.
+ */
 class Line {
   readonly #client: KeyspaceClient;
   readonly #lines: Lines;

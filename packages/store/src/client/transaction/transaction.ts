@@ -53,6 +53,8 @@ export interface TransactionOptions {
    * How long all attempts together may take, in milliseconds. A commit that has already been sent
    * is still awaited, so that its outcome is known. Default: 30 seconds, plus the time by which
    * the node's `writeTimeoutMs` exceeds 10 seconds.
+   *
+   * A commit that has reserved its keys, after three conflicts, waits no longer than ten seconds for the data nodes.
    */
   readonly timeoutMs?: number | undefined;
   /**

@@ -105,6 +105,10 @@ export interface TtlOptions extends WaitOptions {
   /**
    * The TTL: how long the entry lives after this write, in whole milliseconds from 1 to 30 years.
    * Each method says what it does without this option.
+   *
+   * The data nodes free the room of an expired entry whether or not anybody reads it, and watchers get a change of
+   * the kind `expired`. An expired entry never comes back. One wrong clock, or a paused node, neither shortens nor
+   * extends a TTL.
    */
   readonly ttlMs?: number | undefined;
 }

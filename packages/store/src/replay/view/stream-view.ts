@@ -35,6 +35,9 @@ interface Pass<Value> {
  * is gone, a new pass folds what the producers offer then, and replaces the entries when it has caught up. That also
  * covers a producer that comes back with another identity. A pass that is under way is always finished, or frequent
  * departures would keep the view from ever changing.
+ *
+ * A pass does not wait for a producer that does not allow this node, or has an incompatible definition. The node
+ * still has a problem after ten seconds, unless `peers` leaves that producer out.
  */
 export class StreamView<Value> extends View<Value> {
   /** Nothing tells a consumer of the producers that have ended before it began, or that it cannot reach. */

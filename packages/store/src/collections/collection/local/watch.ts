@@ -49,6 +49,8 @@ export type WatchEvent<View, Event> =
       /**
        * Changes were missed, because the watcher was too slow or away for too long, or the key space was restored.
        * Replace whatever you derived from earlier events with `view`.
+       *
+       * A restart of the data nodes sometimes causes a resync too.
        */
       readonly kind: "resync";
       /** The version of the key space that `view` shows. */
