@@ -96,7 +96,7 @@ test("numbers, dates, maps, sets and bytes keep their types", () => {
   expect(roundTrip(value)).toStrictEqual(value);
 });
 
-test("negative zero, a lone surrogate and a function change as the guide says", () => {
+test("negative zero, a lone surrogate and a function change as its doc comment says", () => {
   expect(roundTrip([-0, "\ud800", () => 1])).toStrictEqual([0, "\ufffd", undefined]);
 });
 

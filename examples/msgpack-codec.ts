@@ -16,6 +16,17 @@ const packr = new Packr({
 const invalid = (cause: unknown) =>
   new MosaikError("INVALID_VALUE", `the codec msgpackr/1 failed: ${cause}`, { cause });
 
+/**
+ * A codec for streams between nodes that you trust. It needs `npm install msgpackr`, and `Buffer`, which browsers lack.
+ *
+ * It supports JSON, bigints, `undefined`, dates, maps, sets and bytes, and refuses URLs and other instances. A subclass
+ * of `Array`, `Set` or `Error` loses its class, and msgpackr 2.1.6 encodes a `Float16Array` that a consumer cannot
+ * decode. `-0` becomes `0`, a function becomes `undefined`, and half of a surrogate pair becomes U+FFFD. Without
+ * msgpackr's native addon, a long string loses a leading byte order mark.
+ *
+ * Do not add the options `structures` or `sequential`: each item must be readable on its own, because a consumer may
+ * start late or skip items.
+ */
 export const msgpackCodec: Codec = {
   id: "msgpackr/1",
   encode(value) {

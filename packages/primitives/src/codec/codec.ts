@@ -9,6 +9,8 @@ import { parseJson } from "./parse-json.ts";
  *
  * If you write your own codec, its `decode` must handle arbitrary bytes: it must never throw and
  * never change a prototype.
+ *
+ * The steps, signals and progress of a job always use the default codec.
  */
 export interface Codec<Value = unknown> {
   /** The name and version of the format, such as `superjson/1`. */

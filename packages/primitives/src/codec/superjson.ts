@@ -33,6 +33,10 @@ import { type Meta, RecentMeta, readMeta } from "./superjson-meta.ts";
  * result of its `toJSON` method. Cycles are refused with `INVALID_VALUE`, and so are objects whose
  * content is not in public fields, such as a `Blob`, a promise or a stream.
  *
+ * The other fields of an error are left out because they often hold requests and credentials. Registering a class
+ * with superjson has no effect here. As in JSON, functions and symbols are left out of objects, and become `null` in
+ * collections. Each value that JSON lacks costs about 40 bytes more, also a field that is `undefined`.
+ *
  * @example
  * ```ts
  * // Find out how many bytes a value takes before you send it.

@@ -24,6 +24,9 @@ import {
  * travel. If the output differs from the input, the schema runs again to check that it accepts the output unchanged.
  * It may replace an instance with an equal instance.
  *
+ * Two instances of a class count as equal if they have the same text, and the same result of `toJSON` or else the
+ * same public fields.
+ *
  * @throws `INVALID_VALUE` if the value does not fit the schema, if the schema returns a promise, or if it requires an
  * instance that the codec does not restore. The detail is `converting-schema` if it rejects or changes its own output.
  * @example

@@ -34,6 +34,21 @@ export interface ValueOptions<Value, Input = Value> extends SpaceOptions {
    * `"keep"`. An object that is read then carries its stripped fields under a symbol, which a spread copies, and writing
    * it stores them again. `update`, `compareAndSet` and transactions fail with `REJECTED` for a field that is read as
    * something else. The first read of either kind logs a warning. `"drop"` overwrites both in silence, which suits caches.
+   *
+   * A spread and `Object.assign` copy the symbol, whereas JSON, codecs and `structuredClone` leave it out, and logs
+   * show none of the fields. What a definition has written itself is never unknown to it, so `trim()` and defaults
+   * need no option.
+   *
+   * Carried fields are stored as they were read, under any key of the same collection. `compareAndSet` does not
+   * compare them, and keeps their current values. If the writer's schema knows such a field, it takes precedence over
+   * a default, but not over a value that you give. In an update, a new object outside arrays gets the unknown fields
+   * of the object that it replaces, and the very object that was read keeps its own, even if it has none.
+   *
+   * An object without such fields that is copied, or was read before the update, inherits those of the place that it
+   * takes. If two objects are spread into one, it has only the fields of the last. A field that was read with a
+   * fallback may be stored as that fallback by a plain `set`, or by a copy under another key. If the schema returns
+   * instances that are frozen or have `toJSON`, or deletes fields from its input in place, only updates keep the
+   * fields.
    */
   readonly unknownFields?: "keep" | "drop" | undefined;
   /**
