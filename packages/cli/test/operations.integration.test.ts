@@ -8,7 +8,7 @@ import { afterAll, expect, test, vi } from "vitest";
 import { invoke } from "./invoke.ts";
 import { golden } from "./transcript.ts";
 
-const guide = new URL("../../../docs/guides/production.md", import.meta.url);
+const guide = new URL("../../../docs/operations/deployment.md", import.meta.url);
 const folder = mkdtempSync(join(tmpdir(), "mosaik-operations-"));
 const running: ChildProcess[] = [];
 

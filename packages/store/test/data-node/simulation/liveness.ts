@@ -5,7 +5,7 @@ import { defineMap } from "mosaik";
 import { z } from "zod";
 import { livenessBugs } from "./planted-bugs.ts";
 
-/** Faults that begin together, and what docs/reference/data-nodes.md promises while they last. */
+/** Faults that begin together, and what docs/operations/deployment.md promises while they last. */
 interface Trial {
   readonly faults: readonly FaultName[];
   /** The longest time between two acknowledged writes of a client, in milliseconds. */
