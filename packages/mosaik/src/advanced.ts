@@ -4,6 +4,14 @@
  *
  * For example, a web page that only reads streams loads much less code with `composeNode`.
  *
+ * - `composeNode` never adds `diagnostics()` by itself, because that service gives other programs rights on the node.
+ *   Without it, the tools cannot see the node's streams, groups and problems, so `mosaik status` does not call the
+ *   network healthy.
+ * - For collections, queues, transactions and locks, add `...keyspaceClient()`. For `node.schedule`, also add
+ *   `schedule: schedules()`, which loads a cron parser.
+ * - Such a node stores nothing by itself. To let it find its peers again without its seeds, give `discovery()` an
+ *   `addressBook`, such as that of `openDataFolder()`.
+ *
  * @example
  * ```ts
  * import { composeNode, diagnostics, discovery, libp2pTransport, streams } from "mosaik/advanced";

@@ -117,7 +117,7 @@ export interface DataOptions {
 export interface DataTuning {
   /**
    * The Raft timings of a new key space. Default: a heartbeat every 250 ms, and an election after 1
-   * to 1.5 seconds of silence.
+   * to 1.5 seconds of silence. With slower timings, raise `leaseMs` too, or every change of leader will end all locks.
    */
   readonly timings?: Partial<GroupTimings> | undefined;
   /**

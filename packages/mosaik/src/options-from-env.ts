@@ -56,7 +56,8 @@ const variableNames = [
  * Reads the options of a node from environment variables. The `mosaik` command reads the same
  * variables, so one `.env` file configures both. An empty variable counts as not set, and lists are
  * separated by commas. White space around a value is ignored, except that a network's name or a folder
- * with it is refused. So is a value in quotes.
+ * with it is refused, because data may be stored under that exact name. So is a value in quotes. Files must be UTF-8,
+ * with or without a byte order mark.
  *
  * | Variable | Option |
  * |---|---|
