@@ -1,6 +1,32 @@
 // What SIGTERM does by default: the nodes of the process terminate, and the process then ends by that signal.
 // Under some supervisors, SIGINT counts as SIGTERM.
 // Every node loads this module, so it imports nothing of Node.js. `signals.ts` has the option `closeOnSignals`.
+//
+// A program can meet these rare cases:
+//
+// - A second SIGTERM ends the process at once, unless it comes within half a second of the first.
+// - Process 1 of a container cannot end by the signal, and exits with 143. Under `node --watch`, the process ends at
+//   once.
+// - If the program has another listener for SIGTERM, this signal and all later ones are left to it. A warning is
+//   logged if the process then ends with a node open.
+// - The hooks of signal-exit 3 and 4, which execa uses, do not count as such a listener, and run last. Beside a
+//   listener of `process.once`, signal-exit ends the process at once.
+// - If the event loop is blocked, the shutdown begins when it is free again. Ctrl-C and SIGKILL still end the
+//   process.
+// - If another node of the process has `closeOnSignals`, both shut down within that node's `timeoutMs`, and the
+//   process exits as that option says.
+// - A node that is created during the shutdown starts as usual, and then shuts down too. A call of `node.close()`
+//   closes the node as usual, within the time that is left.
+// - A node in a worker thread, of `composeNode()` or of the test kit is not shut down. Node.js delivers no signals to
+//   threads.
+// - A service of the application finishes its work of `lifecycle.addWork()`, but its `close()` is not called.
+// - After the last handler, `trySend()` returns "full", and the first `send()` or `publish()` that stays pending logs
+//   a warning. The promises of `elect()`, `schedule()` and `lead()` stay pending, although their functions are
+//   stopped. A pending call still rejects when its own `signal` aborts.
+// - A `send()` until "handled" waits even if its required group has no worker. A handler that makes such a call runs
+//   until 80% of the deadline, whereas `closeOnSignals` rejects the call at once. The item goes back to its source in
+//   both cases.
+// - Errors with other causes still occur, such as that of a call to a function whose only node shuts down too.
 import { systemClock } from "@mosaik/primitives/system";
 import {
   closeTimeoutOf,
