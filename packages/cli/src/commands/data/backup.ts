@@ -1,3 +1,7 @@
+// Neither a backup nor a restore holds the data in memory: the data node passes it through a temporary file. A node
+// sends at most two backups at a time, and a new restore of a space aborts an earlier one that is still arriving. A
+// transfer also ends when the operator's ticket expires or is revoked, or after a minute without progress.
+
 import { randomBytes } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { rm } from "node:fs/promises";

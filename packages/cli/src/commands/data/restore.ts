@@ -1,3 +1,9 @@
+// The present data is saved to `FILE.before`, or to `FILE.before.2` and so on if that exists. The other holders set
+// their former data aside as `groups/GROUP.former`, which the next restore or recovery replaces. Once a restore is
+// confirmed, the space has the data of the backup as soon as the data node that carried it out is running, even after
+// a crash. A restore does not change which machines are drained, unless that data node crashes before it serves
+// again.
+
 import { resolve } from "node:path";
 import { isMosaikError } from "@mosaik/primitives";
 import { quoteArguments, quoteForShell } from "@mosaik/primitives/internal";
