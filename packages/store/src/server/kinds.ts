@@ -15,6 +15,13 @@ import { toolsKind } from "./tools/operations.ts";
 
 /**
  * The latest level of the store's rules that this release knows. A space rises to it once all its data nodes know it.
+ *
+ * - A space whose founders all know this level begins at it. An old holder stops counting once it is drained or
+ *   replaced, or stops while its data is in memory.
+ * - In a space that was once restored or recovered, the level rises only when its leader has run for a minute, and a
+ *   minute after the restore, so that the other holders can return. An old holder that stays away for that minute
+ *   sets its former data aside when it returns, and gets no copy until it is upgraded.
+ * - A restore is refused, and changes nothing, if the level changes during its upload. It can then be repeated.
  */
 export const latestLevel = 2;
 
