@@ -1,3 +1,8 @@
+// After the default space has been restored, recovered or founded again on disk, nothing is created until it has read
+// the names of all other spaces. `mosaik data restore` records the names of any other space before it returns. The
+// name of a collection that was moved and then dropped stays in its last space until that space is retired. The
+// records of names have a reserve of their own, so creating works even while the default space is full.
+
 import type { KeyspaceClient } from "../../client/client.ts";
 import type { SpaceClient } from "../../client/space-client.ts";
 import { inventoryCollection } from "../../engine/common-operations.ts";
