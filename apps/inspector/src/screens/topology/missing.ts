@@ -1,3 +1,6 @@
+// A page that was opened after a crash knows the streams, topics and served functions of the missing node, but not
+// its queues or consumer groups. An arrow is dotted and says "broken" if no running node is left on it.
+
 import { GroupsSection } from "@mosaik/groups/internal";
 import type { Peer } from "../../model/snapshot.ts";
 import { View } from "../../model/view.ts";
