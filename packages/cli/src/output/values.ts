@@ -1,4 +1,9 @@
 // The values of applications have one form in all commands, which `parseTypedValue` reads back.
+//
+// `{"json":1}` could mean two things, and is refused: the number is `1`, and the object is `{"json":{"json":1}}`.
+// `undefined` prints nothing, and empty input is refused. The raw codec decodes nothing, so a byte order mark or a
+// carriage return stays a part of the item, and `topics pub` also keeps the last line feed. `sub -o value` writes raw
+// bytes, which the other formats show in Base64.
 import { type Codec, rawCodec } from "@mosaik/primitives";
 import { parseTypedValue, valueText } from "@mosaik/store/internal";
 import { type Facts, jsonOf, type Printer } from "./printer.ts";
