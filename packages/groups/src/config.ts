@@ -61,6 +61,9 @@ export const groupTimings: GroupTimings = {
  * Timings for members in one data centre: a heartbeat every 50 ms, and an election after 300 to 450
  * ms of silence.
  *
+ * A new node looks for members for 500 ms, a silent voter loses its vote after 3 seconds, and a learner must answer
+ * for 300 ms to get one.
+ *
  * @example
  * ```ts
  * await node.groups.join(Counter, { key, timings: lanTimings, storage: "memory" });

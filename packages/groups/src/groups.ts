@@ -87,6 +87,9 @@ export interface Groups {
  * - `reluctant`: like `normal`, but runs for election only if no other member has done so for three
  *   election timeouts. A closing leader chooses it last, and it hands over once a normal voter has caught up.
  * - `observer`: keeps the state, and never votes.
+ *
+ * A leader that stalls may hand over to a reluctant member too, but neither `transferLeadership` nor a failing `lead`
+ * chooses one. A page that should vote needs both `storage` and `participation`.
  */
 export type Participation = "normal" | "reluctant" | "observer";
 
@@ -163,6 +166,8 @@ export interface JoinOptions {
   /**
    * Whether `/readyz` waits for this member. Pass `false` for a group that begins while the node is serving, such as
    * a game room, or each new group takes its nodes out of the load balancer until it has a leader. Default: `true`.
+   *
+   * `node.groups.settled`, problems and metrics cover the group in either case.
    */
   readonly readiness?: boolean;
   /** Limits for experts, such as how often snapshots are taken. The defaults suit most groups. */
@@ -300,7 +305,11 @@ export interface GroupStatus {
   readonly haltedBy?: "full-disk" | "storage" | "check" | "entry";
   /** True while this member's data was damaged or removed, and it has found no leader to get the data from. */
   readonly hasLostData?: boolean;
-  /** This member's role in the current term. */
+  /**
+   * This member's role in the current term.
+   *
+   * An observer is a `follower`. A new leader has its role a little before {@link isLeader} holds.
+   */
   readonly role: RoleName;
   /** True if this member leads, and has applied all commands that earlier leaders acknowledged. */
   readonly isLeader: boolean;
@@ -468,6 +477,15 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
    * or not sent again. If it was sent before, it may still be applied, but never after a later command
    * of this handle.
    *
+   * Consecutive calls of one handle share a log entry, and so a `position`, if they are made in one turn of the event
+   * loop with the same signal or none. Such an entry has up to 16 commands and 16 KiB, which are applied without a
+   * pause. Calls share no entries while commands take more than 4 ms on average. To keep a sudden burst of slow
+   * commands apart, give each its own signal. Positions, `lag` and `snapshotEntries` count entries, not calls.
+   *
+   * A snapshot keeps the latest 256 KiB of each handle's results. A call with an older result fails with
+   * `UNKNOWN_OUTCOME` if its member passes it by restoring a snapshot. Of an entry that exceeds this limit by itself,
+   * only the results within an equal share are kept.
+   *
    * @throws `REJECTED` if the machine threw. `data.reason` says why.
    * @throws `HANDLER_FAILED` if the command was applied, but the codec cannot encode its result.
    * @throws `NO_QUORUM` if there was no leader in time. The command was not applied, and you can
@@ -518,6 +536,8 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
    * again and gets another position. It may be lost if the handle closes, or if it is not committed
    * within its time limit. The node then logs a warning.
    *
+   * Its `signal` works as for {@link Group.execute}, even after the call has resolved.
+   *
    * @throws The errors of {@link Group.execute}, except `REJECTED`.
    * @example
    * ```ts
@@ -543,6 +563,8 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
    * be out of date. A member that started without stored state waits, as for a strong query, until it
    * has first caught up.
    *
+   * On a member that has restarted from its folder, a weak query answers at once, also without a majority.
+   *
    * @throws `HANDLER_FAILED` if the query's handler threw.
    * @throws `INCOMPATIBLE` with the detail `rollout` if the version in force lacks the query, or `TypeError` if the latest
    * version lacks it.
@@ -565,6 +587,10 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
    *
    * Watches on one member share a query if their names and plain inputs are equal, so its answer must depend only on the
    * state and the input. Each reader gets a copy of its own, and a slow reader delays no other.
+   *
+   * The input is copied when the loop begins, and the order of its fields counts. A watch whose input is not plain
+   * data runs its query alone. Wait for `when.online()` first if even the first answer must not fail for want of a
+   * leader.
    *
    * The loop continues through elections. It ends without an error when `signal` aborts, or the handle or node closes.
    *
@@ -603,6 +629,9 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
    * A planned hand-over aborts the run's signal, waits up to five seconds for the run and its handlers, and then passes
    * the leadership on. Aborting `signal`, or closing the handle or the node, aborts the run too, and `lead` settles once
    * the run has ended.
+   *
+   * Several calls of `lead` are independent. On an observer, `run` is never called. The problem `handler.failing`
+   * lasts until `lead` ends, or for five minutes after the last throw. Bad arguments throw at once.
    *
    * @throws `TypeError` if `run` returns before its signal aborts, while work that it opened without that signal is open.
    * @throws `CLOSED` or the reason of `signal` if it is stopped and `run` does not return, or `INCOMPATIBLE` if the
@@ -663,6 +692,11 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
    * The leader first stops its functions of {@link Group.lead}, and waits up to five seconds for them, which does not count
    * towards the timeout. It does not wait for a function that makes this call. If the transfer fails, they start again.
    *
+   * Any node that may write can call it, and nothing changes if the peer leads already. A call without a peer tries
+   * the next voter if the first does not take over. If only the leader knows that the peer cannot lead, as when an
+   * observer calls, writes go on and the call times out. A function of `lead` may pass its `signal`, because being
+   * told to stop for this transfer does not cancel it.
+   *
    * @param to - The peer id of a normal voter. Without it, this member hands over to the next connected normal voter in
    * a fixed order, so that each gets its turn. That does nothing if this member does not lead.
    * @throws `UNAVAILABLE` if the target is known to be unreachable or there is no next voter, `REJECTED` if the target is
@@ -702,6 +736,10 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
    * Removes this node from the group for good, and closes all of its handles. A leader first stops its functions
    * of `lead` and hands over to another voter. To end a group, let all of its members leave, in turns or at once.
    *
+   * If all leave at once, the leader removes the others one by one, and goes last. It waits for up to four election
+   * timeouts until they have heard of their removal. A member that has closed or left has no metrics, no problems and
+   * no offer in the catalog any more.
+   *
    * @throws `NO_QUORUM` if the group would lose its majority, or did not confirm the removal in
    * time. The member then keeps running and keeps its files, and you can retry.
    * @throws `CLOSED`, `HALTED` or `STORAGE_FAILED` if the member stopped first. Its files stay.
@@ -716,6 +754,10 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
      * Deletes this member's log, snapshots and archives, once its removal is committed or if it was
      * the last member. **The state of the group is lost with the last member's files.** After a
      * crash, the log is either complete or gone. Default: `false`.
+     *
+     * The same key then begins an empty group. The archives are the folders that end with `.damaged` and `.former`.
+     * Observers, and members of a group that never began, delete their folder at once and keep the archives. What a
+     * crash leaves in `ID.gone` is removed when the next process first joins a group.
      */
     readonly deleteFiles?: boolean;
   }): Promise<void>;

@@ -9,6 +9,9 @@ interface CommonMachineOptions<Commands, Apply, Queries, Previous> {
    * is not validated. Only the node that executes a command validates it, and the schema's output is committed, so the
    * codec must support that output. Members apply commands without the schema, which keeps their states equal even if
    * their schemas differ.
+   *
+   * A command is refused with `INVALID_VALUE` if the codec does not restore an instance in it, such as a `Decimal`,
+   * or a `Date` with `jsonCodec`.
    */
   readonly commands?: Commands;
   /**
@@ -24,6 +27,8 @@ interface CommonMachineOptions<Commands, Apply, Queries, Previous> {
    * The handlers of queries, by name: `(state, input) => answer`. They are synchronous, and must not change the state.
    * The caller gets a copy, so the answer must be plain data, and may be a part of the state. Queries can change
    * without a new version.
+   *
+   * An object that occurs twice in an answer may arrive as two objects.
    */
   readonly query?: Queries;
   /**
@@ -37,11 +42,15 @@ interface CommonMachineOptions<Commands, Apply, Queries, Previous> {
    * one group. They follow the previous rules until all of them know this version, and then switch
    * at the same log position. A command is validated by the schema of the version that applies it. A new
    * group begins with the latest version that its members know.
+   *
+   * Any version may be in force, so the type of a result is the union over all versions that have its name. An input
+   * must also suit each earlier handler of that name that has no schema, which includes all queries. If you reuse
+   * `apply`, reuse `commands` too.
    */
   readonly previous?: Previous;
-  /** Encodes the inputs of commands for the log. Default: superjson. */
+  /** Encodes the inputs of commands for the log. It cannot change later. Default: superjson. */
   readonly commandCodec?: Codec;
-  /** Encodes results, which members keep in order to answer retries. Default: superjson. */
+  /** Encodes results, which members keep in order to answer retries. It cannot change later. Default: superjson. */
   readonly resultCodec?: Codec;
   /**
    * Which of the peers that know the key may read and write the state, for example by
@@ -65,6 +74,9 @@ export interface PlainMachineOptions<State, Commands, Apply, Queries, Previous>
    * Returns the state before the first command. The state may consist of primitives other than symbols, plain objects,
    * arrays, `Map`, `Set`, `Date` and `Uint8Array`. A restored state has the same orders of iteration, and an object that
    * is reachable twice stays one object.
+   *
+   * Of a byte array, only the bytes are kept: named properties are dropped, and two arrays that shared an
+   * `ArrayBuffer` no longer share it.
    */
   readonly initial: () => State;
   /**

@@ -38,6 +38,9 @@ export interface CustomState {
    *
    * You may reuse a chunk's buffer as soon as the next chunk is requested. If equal states give
    * equal chunks, a member can download one snapshot from several members at once.
+   *
+   * Reading the chunks blocks the process. If this throws, the group keeps working, but its log grows, and
+   * `status.value.alarms` reports it.
    */
   snapshot(): Iterable<Uint8Array>;
   /**

@@ -15,7 +15,7 @@ export interface GroupLimits {
   readonly maxElectionMs: number;
   /**
    * How long a new node looks for other members before it bootstraps a group, in milliseconds.
-   * Default: 3,000.
+   * With less, more instances in memory must merge. With more, the first start is slower. Default: 3,000.
    */
   readonly bootstrapDelayMs: number;
   /** Automatic demotions and removals leave at least this many voters. Default: 2. */
@@ -28,7 +28,8 @@ export interface GroupLimits {
   readonly maxVoters: number;
   /**
    * How long a voter may be silent before it loses its vote, in milliseconds. A silent in-memory
-   * member is then removed. Default: 10,000.
+   * member is then removed. With less, a short pause costs the vote. With more, a second failure may stop the group.
+   * Default: 10,000.
    */
   readonly demoteAfterMs: number;
   /**

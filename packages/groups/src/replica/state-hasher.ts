@@ -25,6 +25,10 @@ interface StateHasherInit {
  * at a fixed interval. A plain state is read as a whole, so its interval grows with it. That interval is a power of two,
  * which gives members common positions even if their states differ in size. It is also hashed where an idle log ends.
  * Commands wait only while the state is recorded. One recording is hashed at a time, which bounds the memory.
+ *
+ * While commands keep coming, even a few seconds apart, each megabyte of text that a plain state had at the last
+ * comparison adds 30,000 to 60,000 log entries to the interval. An idle group compares eight megabytes within five
+ * seconds.
  */
 export class StateHasher implements Disposable {
   readonly #init: StateHasherInit;

@@ -1,4 +1,4 @@
-// Follows the procedures in docs/operations/machine-versions.md.
+// Follows the procedures in docs/operations/groups.md.
 
 import { expect, it } from "vitest";
 import { switchReportMs } from "../../src/config.ts";
