@@ -13,7 +13,8 @@ export interface ElectionOptions extends SpaceOptions {
   /**
    * How long the other nodes wait after the leader has crashed or was cut off, in milliseconds,
    * from 500 ms to 10 minutes. Choose a value above the longest pause of the process. A function
-   * that must stop gets this long to end, but between 5 and 60 seconds. Default: 10,000.
+   * that must stop gets this long to end, but between 5 and 60 seconds. If many functions
+   * save through a shared pool when they stop, choose a time in which all of them can finish. Default: 10,000.
    */
   readonly leaseMs?: number | undefined;
   /**
@@ -28,6 +29,13 @@ export interface ElectionOptions extends SpaceOptions {
    * A candidate is ready once it has stood for 20 seconds, but not for a minute after its function has
    * thrown, which doubles with each throw in a row, up to an hour. A leader steps down within five
    * seconds for a better candidate that is ready: its `signal` aborts, and it stands again.
+   *
+   * Ready candidates get their turn first, then those without this option, which never step down, then those that are
+   * waiting after a throw, and last those that have only just come. An election without a leader starts at once, even
+   * if no candidate is ready. A candidate's 20 seconds begin again after it has lost its lease or the data nodes. A
+   * name whose lease an operator has ended therefore comes back when that node is ready again.
+   *
+   * A node that joins takes only the names for which it ranks best, and nodes may stand for different names.
    *
    * Default: false, so the candidates lead in the order of their arrival, and a leader never steps down.
    */

@@ -32,12 +32,28 @@ export interface Elections {
    * - The node that stands first leads, and would lead all of many elections. Pass `spread` to share
    *   them among the nodes.
    *
+   * The reason of the function's `signal` has the code `CLOSED` if the leader closes, withdraws or steps down, and
+   * the node then keeps renewing the lease, so transactions with `{ lock }` still commit. It has the code
+   * `LEASE_LOST` if the lease is lost, and the next leader then does not wait. When the time to end is up, the node
+   * logs a warning and gives up the lease. Until the function has ended, the node reports `election.blocked`, and
+   * does not start it again.
+   *
+   * Handlers of its work that outlast this time run on beside the successor, until the time limit of their `close()`.
+   * The function can still set that limit after its signal has aborted. A timer that fires after the function or
+   * handler has ended belongs to no leadership. A warning names the work that was closed without having been given
+   * the signal.
+   *
+   * `handler.failing` begins after three throws in a row over at least 30 seconds, and ends five minutes after the
+   * last throw, or when the node leaves the election. Leading for five minutes clears the count. A throw after the
+   * signal has aborted does not count, and is logged unless it is the signal's reason or has that as its `cause`.
+   *
    * @param name - any string of 1 to 512 bytes.
    * @returns The function's result, once it has returned on this node without losing the lease or
    * stepping down. The function then starts on the next node, so **a function that should run on only one node must
    * not return before its signal aborts.**
    * @throws `TypeError` if the function returns before its signal has aborted, while a worker or a served function that
-   * it has opened without that signal is still open. The node logs it, and reports the problem `leader.returned`.
+   * it has opened without that signal is still open. The node logs it, and reports the problem `leader.returned`
+   * until that function is started again. In the test kit, this error fails the test.
    * @throws `RangeError` if this node already takes part in an election with this name.
    * @throws `CLOSED` if the node closes, or the reason of `signal` if it aborts, before the
    * function has returned. If you ignore the promise, these two errors and that `TypeError` do not
