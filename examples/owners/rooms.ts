@@ -1,4 +1,5 @@
 // Chat rooms whose clients follow the owner of their shard: see docs/guides/owners.md.
+// A room is loaded at its first use, because one process may own every shard after an outage or a quick deploy.
 import { addAbortListener, EventEmitter, on } from "node:events";
 import { crc32 } from "node:zlib";
 import {

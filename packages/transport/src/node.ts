@@ -437,6 +437,7 @@ export interface NodeHandle {
    *   again, and they stay if the transaction fails.
    *
    * That also holds for the promises and timers that it starts. Your own `AsyncLocalStorage` values are kept.
+   * Use it for a worker that a module starts at its first use, because that may happen on a leader.
    *
    * @throws `TypeError` if the argument is not a function, and whatever the function throws.
    * @example

@@ -389,7 +389,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .action(run(async () => (await import("./groups/leader.ts")).printLeader)),
       command("step-down", acting, "transfer the leadership of a group")
         .argument("<group>", groupText)
-        .option("--to <id>", "peer to transfer to (default: the most up-to-date voter)")
+        .option("--to <id>", "peer to transfer to (default: the next connected normal voter)")
         .action(run(async () => (await import("./groups/leader.ts")).stepDown)),
       command("configure", acting, "show or change a group's timings and number of voters")
         .argument("<group>", groupText)

@@ -8,7 +8,7 @@ export interface GroupLimits {
   /**
    * The shortest election timeout, in milliseconds: at least 3 heartbeats. A follower starts an
    * election if it has not heard from its leader for a random time between this and
-   * `maxElectionMs`. Default: 2,000.
+   * `maxElectionMs`. Shorter timeouts cause needless elections, and longer ones slow failover. Default: 2,000.
    */
   readonly minElectionMs: number;
   /** The longest election timeout, in milliseconds. Default: 2,500. */
@@ -34,7 +34,7 @@ export interface GroupLimits {
   readonly demoteAfterMs: number;
   /**
    * How long a learner must have been answering before it gets a vote, in milliseconds. This damps
-   * flapping. Default: 1,000.
+   * flapping, but slows recovery. Default: 1,000.
    */
   readonly promoteAfterMs: number;
   /** The maximum number of entries in one append message. Default: 1,024. Local. */

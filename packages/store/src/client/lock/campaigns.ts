@@ -35,7 +35,8 @@ export interface ElectionOptions extends SpaceOptions {
    * if no candidate is ready. A candidate's 20 seconds begin again after it has lost its lease or the data nodes. A
    * name whose lease an operator has ended therefore comes back when that node is ready again.
    *
-   * A node that joins takes only the names for which it ranks best, and nodes may stand for different names.
+   * Within each of these classes, the hash gives the candidates their rank. A node that joins takes only the names for
+   * which it ranks best, and nodes may stand for different names.
    *
    * Default: false, so the candidates lead in the order of their arrival, and a leader never steps down.
    */
