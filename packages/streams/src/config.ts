@@ -212,6 +212,11 @@ export const sampleIntervalMaxMs = 3_600_000;
  * has another consumer to send to or is online without it.
  * If this is too short, a hiccup fills the consumer's queue. If it
  * is too long, the other consumers are delayed.
+ *
+ * Under the policies `"wait"` and `"disconnect"`, a consumer does not count as stalled while it reads a quarter of a
+ * window in this time, from all of its producers together, and a closing producer waits for it too. Under the other
+ * policies, only a producer's own items count, so a consumer that has chosen to lose items holds up no shutdown with
+ * the items of others.
  */
 export const stallMs = 1_000;
 /**

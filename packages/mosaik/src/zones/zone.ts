@@ -130,7 +130,7 @@ export class Zone {
 
   /**
    * Returns a stream's definition with the zone's rules and prefix. Pass it to other
-   * services, as in `streams.work(zone.stream(Orders), group, handler)`.
+   * services, as in `streams.work(zone.stream(Orders), group, handler)`. Only members can fold a view of it.
    *
    * @throws `RangeError` if the definition is in a zone already.
    */

@@ -23,7 +23,7 @@ export interface WorkerTotals {
   readonly completed: number;
   /** How often the handler has failed on an item or on a batch, which was then tried again. */
   readonly failed: number;
-  /** The number of items that this member has acknowledged as dead letters. */
+  /** The number of items that this member has acknowledged as dead letters. They are neither completed nor failed. */
   readonly deadLetters: number;
 }
 
