@@ -46,7 +46,13 @@ async function serveStatus(
   await whenTerminated(signal);
 }
 
-/** Prints the health of the network in one line; exits with 7 unless it is healthy. */
+/**
+ * Prints the health of the network in one line; exits with 7 unless it is healthy. Notices do not count.
+ *
+ * Like `doctor`, it waits out the grace periods of the problems that it sees first, which last up to 15 seconds. A
+ * doubt that remains at `--timeout`, by default 30 seconds, counts as a problem, so a short limit can cause a false
+ * alarm. A problem that has ended no longer counts, but `mosaik top` and the inspector list it for an hour.
+ */
 export async function showStatus(
   environment: Environment,
   options: InspectFlags & { readonly metrics?: string | undefined },

@@ -28,7 +28,10 @@ import { codecs, type StreamFormat } from "./streams/definition.ts";
 
 type TopicFlags = JoinFlags & Pick<StreamFormat, "codec">;
 
-/** Prints the messages of a topic whose subjects match a pattern, and reports on stderr what it has missed. */
+/**
+ * Prints the messages of a topic whose subjects match a pattern, and reports on stderr what it has missed. It exits
+ * with 6 if a publisher refuses it or uses another codec at the start. Later refusals are only reported.
+ */
 export async function subscribeToTopic(
   environment: Environment,
   name: string,
@@ -76,7 +79,11 @@ export async function subscribeToTopic(
   });
 }
 
-/** Publishes one message, and prints to how many nodes it was sent. It fails if a subscribing node refuses it. */
+/**
+ * Publishes one message, and prints to how many nodes it was sent. It fails if a subscribing node refuses it or uses
+ * another codec, but the others still receive it. A node that cannot be reached causes only a warning. The other nodes
+ * apply the topic's schema and `allow` rules to the command, but the command applies neither to them.
+ */
 export async function publishToTopic(
   environment: Environment,
   name: string,

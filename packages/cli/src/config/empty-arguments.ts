@@ -8,7 +8,7 @@ const payloads = ["value", "item"];
 
 /**
  * Refuses an empty string on the command line. It usually comes from a shell variable that is not set, and as a prefix
- * or a filter it would select everything.
+ * or a filter it would select everything. The empty key of a collection is written as JSON: `'""'`.
  *
  * @throws `USAGE`.
  */

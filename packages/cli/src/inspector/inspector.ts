@@ -12,7 +12,9 @@ type AuthorizationResult = InspectorUser | false | null | undefined;
 export interface InspectorOptions<Incoming = unknown> {
   /**
    * Decides who may enter, and is called for every request. Return `{ user, access }` to let the
-   * user in. Any other result refuses the request with status 403, and so does an error.
+   * user in. Any other result refuses the request with status 403, and so does an error. An open
+   * page then drops its data, and says that the user is signed out. A visible page sends a request at
+   * least every 15 seconds. To send strangers to your login page, put your own middleware in front.
    *
    * @param request - A standard `Request` on every server. Do not read its body.
    * @param incoming - The first argument that you passed to `fetch` or `handle`. Give it the type

@@ -11,7 +11,7 @@ import { valueField } from "../../output/values.ts";
 
 /**
  * An entry as JSON, as `export` prints it and `import` reads it. A key that JSON cannot represent, such as the bigint
- * `7n`, is in `keyText` instead of `key`.
+ * `7n`, is in `keyText` instead of `key`. An entry of a priority queue also has `priority`.
  */
 export function factsOf({ key, value, priority, expiresAt }: EntryReport): Facts {
   return {

@@ -13,7 +13,10 @@ export interface ChildCommand {
    * @throws `USAGE` if it cannot be started.
    */
   readonly exit: Promise<number>;
-  /** Sends SIGTERM to the command and its subprocesses, and SIGKILL if they do not exit in time. */
+  /**
+   * Sends SIGTERM to the command and its subprocesses, and SIGKILL if they do not exit in time. Processes that have
+   * left its process group are not stopped.
+   */
   end(): void;
 }
 

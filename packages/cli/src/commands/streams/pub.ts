@@ -34,7 +34,10 @@ export type PubOptions = InspectFlags &
 
 const zoneHint = "publish from a program that defines the zone";
 
-/** Publishes an item, or one for each line of standard input. */
+/**
+ * Publishes an item, or one for each line of standard input. It waits for a consumer, and exits with 3 if the stream
+ * has none by `--timeout`.
+ */
 export async function publish(
   environment: Environment,
   nameOrId: string,

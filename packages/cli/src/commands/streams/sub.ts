@@ -36,7 +36,10 @@ export type SubOptions = InspectFlags &
     readonly consume?: boolean | undefined;
   };
 
-/** Prints the matching items of a stream as they arrive, and gaps where it has missed items. */
+/**
+ * Prints the matching items of a stream as they arrive, and gaps where it has missed items. It waits for a producer,
+ * and exits with 3 if the stream has none by `--timeout`.
+ */
 export async function subscribe(
   environment: Environment,
   nameOrId: string,

@@ -18,7 +18,13 @@ const constants = new Map<string, unknown>([
 ]);
 
 /**
- * Reads a value as `writeLiteral` writes it. JSON is a part of that syntax.
+ * Reads a value as `writeLiteral` writes it. JSON is a part of that syntax, which also has these forms:
+ *
+ * - `7n`, `undefined`, `NaN`, `-Infinity` and `-0`
+ * - `new Date("2026-01-31T12:00:00Z")`, `new Map([["day", 100n]])` and `new Set(["a"])`
+ * - `Uint8Array.fromHex("01ff")`, and likewise `Buffer`, `ArrayBuffer` and `DataView`
+ * - `new Float64Array([1.5, 2])`, and likewise the other typed arrays
+ * - `new RegExp("a+", "i")`, `new URL("https://example.com/")` and `new Error("late", { name: "TypeError" })`
  *
  * @param subject - what errors call the text, such as "the value".
  * @throws `RangeError` for anything else, and wherever JavaScript would silently make another value than the text says.

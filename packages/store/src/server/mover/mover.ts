@@ -90,7 +90,7 @@ export interface MoveResult {
  * Moves a set to another space, or continues that move if it was interrupted. It does nothing if the set is there.
  *
  * @throws the errors of `planMove`, and `REJECTED` if the plan has objections, if jobs or locks outlast `drainMs`, or if
- * the move is called off.
+ * the move is called off. A caller that wakes up late cannot change a move that another has finished or called off.
  * @throws `UNAVAILABLE` or `NO_QUORUM` if a space stops answering. If the source can still call the move off, it has
  * done so, as it has after any other error. Otherwise the source finishes the move once both spaces answer.
  */

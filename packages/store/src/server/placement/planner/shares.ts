@@ -17,6 +17,9 @@ export interface StorageDemand {
 /**
  * Divides the quota of a data node among its spaces, and returns their shares in the same order. The shares are equal,
  * except that a space which needs more gets what the others do not need (max-min fairness with floors).
+ *
+ * The shares never total more than the quota. But when a replica arrives or the data node restarts, a space can keep
+ * its former share in force until it has committed the lower one.
  */
 export function shareQuota(quotaBytes: number, demands: readonly StorageDemand[]): number[] {
   // Writes use the headroom while a new share is committed. It is modest, because the other spaces cannot get it back
