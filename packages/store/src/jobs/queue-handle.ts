@@ -93,6 +93,8 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
    *
    * If the queue has a `result` schema, and the handler's result does not match it, cannot be encoded
    * or exceeds 256 KiB, the job becomes a dead letter at once, so that its work is not repeated.
+   * Without that schema, a result that cannot be stored still completes the job, and {@link waitFor}
+   * rejects with `UNREADABLE_VALUE`.
    *
    * @param handler - Receives the job's value and a {@link JobRun}, and returns the job's result.
    * @throws `TypeError` for an unknown option, and `RangeError` for an option that is out of range.

@@ -15,6 +15,9 @@ interface Parkable {
 /**
  * The suspended runs whose jobs the data nodes will send back to this worker, by their tokens. Backoffs and waits each
  * have room for `queueLimits.cachedHandlers`, so that an outage which causes many backoffs does not slow other workflows.
+ *
+ * A run that waits for a signal or a child stays for as long as a short sleep may last, and is dropped if there is no
+ * room. A run in a backoff stays until its next attempt. If it is handed over, its job is replayed in its usual turn.
  */
 export class ParkedRuns<Run extends Parkable> {
   /** The runs whose steps wait for their next attempts, with the oldest first. */

@@ -189,13 +189,14 @@ export interface JobSteps {
    * job does not end while one of them is running. If the handler returns without awaiting a function whose next
    * step is open, as in `forEach(async …)`, the job becomes a dead letter that undoes nothing.
    *
-   * The copy of an error also keeps the text in the data of an error that a function declares. It has a date as its
-   * ISO text, and lacks instances of classes without `toJSON`, such as sockets. `JSON.stringify` shows omitted text
-   * as `"[omitted]"`.
+   * The last error of a step is stored, and every run gets the same copy of it. The data of an error that a function
+   * declares is kept with its text. In the copy, a date inside an object field becomes its ISO text, and an instance
+   * of a class without `toJSON`, such as a socket, is missing. `JSON.stringify` shows omitted text as `"[omitted]"`.
    *
    * During a backoff, the job is `sleeping` with the step's `error`, and each failure counts among the queue's failed
    * attempts. No step starts after the handler has returned, and the worker logs each step that it refuses. Your own
-   * listener for `unhandledRejection` also sees the rejection of a step that nobody awaits.
+   * listener for `unhandledRejection` also sees the rejection of a step that nobody awaits. Once the handler has
+   * returned, a `startChild` that will never finish rejects with `CLOSED` too, but sleeps and other waits never settle.
    *
    * @returns A copy of the result, as superjson decodes it. A result that cannot be encoded or
    * exceeds 256 KiB makes the job a dead letter.
@@ -241,6 +242,9 @@ export interface JobSteps {
    * Waits for a signal that {@link Queue.signal} sends to this job. Meanwhile the job is
    * `sleeping`, and occupies no worker. A signal that arrives early is kept, and each signal ends
    * one wait. If this release cannot read the value, the job waits for a release that can.
+   *
+   * A signal that arrives after its wait has timed out is kept too. Signals end waits in the order in which they were
+   * sent.
    *
    * **The wait must stand alone.** If a step, a sleep or another wait is open beside it, as in
    * `Promise.race` or `Promise.all`, the job fails at once, and so it does if the handler returns

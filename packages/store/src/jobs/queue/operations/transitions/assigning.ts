@@ -178,7 +178,8 @@ function dealJob(
 
 /**
  * In turns, the newest and the oldest job of a rank that has no key and has never run. Either may belong to a batch of
- * bad inputs, and would say nothing about the worker.
+ * bad inputs, and would say nothing about the worker. The rank is the one whose turn it is, so a trial overtakes no job
+ * of a higher priority that could start. If no job is found, the trial takes the next job in order.
  */
 function jobForTrial(queue: QueueWrite, worker: number, rank: number): Key | undefined {
   // Programs rely on the order of events, and on the order of jobs under a global concurrency.
