@@ -1,9 +1,9 @@
 /** @module-tag slow */
 
-import { readFileSync } from "node:fs";
 import { defineStream } from "@mosaik/streams";
 import type { NetworkHealth } from "mosaik/operations";
 import { describe, expect, inject, test } from "vitest";
+import { findProblemPages } from "../src/commands/problem-pages/index.ts";
 import { healthySummary, Plant, services, titlesOf, watchHealthy } from "./plant/plant.ts";
 
 interface Fault {
@@ -14,15 +14,6 @@ interface Fault {
   readonly remedy: RegExp;
   readonly fix?: (plant: Plant) => Promise<void> | void;
 }
-
-/** The titles in the page about monitoring, with NODE and the like in place of names. */
-const documented = [
-  ...readFileSync(new URL("../../../docs/operations/monitoring.md", import.meta.url), "utf8") //
-    .matchAll(/^\| (.+?) \| (?:error|warning) \|/gm),
-].map(([, title = ""]) => {
-  const literal = title.replaceAll(/[()]/g, "\\$&");
-  return new RegExp(`^${literal.replaceAll(/\b(NODE|GROUP|STREAM|N)\b/g, ".+")}$`);
-});
 
 /** Plays a fault: one problem names cause and remedy within 3 s, until it is over. */
 async function play({ strike, isKnown = () => true, title, remedy, fix }: Fault): Promise<void> {
@@ -49,8 +40,9 @@ async function play({ strike, isKnown = () => true, title, remedy, fix }: Fault)
       // a smaller network is not healthy
       if (health.state === "healthy") expect(health.summary).toMatch(/^7 nodes,/);
     }
-    for (const one of titlesOf(latest())) {
-      expect(documented.some((known) => known.test(one))).toBe(true);
+    for (const one of latest().problems) {
+      const byId = findProblemPages(one.id);
+      expect(findProblemPages(one.title).filter((page) => byId.includes(page))).not.toEqual([]);
     }
     await plant.sleep(11_000); // symptoms that were there before have been over for ten seconds
     const from = plant.looks.length;

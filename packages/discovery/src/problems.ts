@@ -1,4 +1,4 @@
-// The problems that discovery reports. Each title has a row in docs/operations/monitoring.md.
+// The problems that discovery reports. `mosaik explain` needs an explanation of each.
 import { defineProblem } from "@mosaik/transport";
 
 export const SeedUnreachable = defineProblem<{ address: string; code: string; detail: string }>(

@@ -1,4 +1,4 @@
-// The problems that the members of groups report. Each title has a row in docs/operations/monitoring.md.
+// The problems that the members of groups report. `mosaik explain` needs an explanation of each.
 import { quoteArguments } from "@mosaik/primitives/internal";
 import { defineProblem } from "@mosaik/transport";
 

@@ -9,6 +9,7 @@ export { type JobSignal, signalsOf } from "@mosaik/store/internal";
 export { commandVerdict, driftMs, rateHistoryMs, rateSpanMs } from "./operations/config.ts";
 export { type DataAccess, dataAccessOf } from "./operations/data-access.ts";
 export { adoptDismissals } from "./operations/dismissals.ts";
+export { checkedProblems } from "./operations/health/checked-problems.ts";
 export {
   catchUpShare,
   countOf,

@@ -1,4 +1,4 @@
-// The problems that the transport reports. Each title has a row in docs/operations/monitoring.md.
+// The problems that the transport reports. `mosaik explain` needs an explanation of each.
 import { defineProblem } from "./diagnostics/problem.ts";
 
 /** A peer in the catalog does not answer at its addresses. The verdict reports separately what fails because of that. */

@@ -1,4 +1,4 @@
-// The problems that the outbox reports. Each title has a row in docs/operations/monitoring.md.
+// The problems that the outbox reports. `mosaik explain` needs an explanation of each.
 import { defineProblem, quoteForShell } from "mosaik/internal/adapters";
 
 export const OutboxStalled = defineProblem<{ table: string }>("outbox.stalled", {

@@ -930,8 +930,12 @@ export function createCommands(environment: Environment): AnyCommand[] {
       .argument("<shell>", "bash, zsh or fish")
       .action(run(async () => (await import("./completion.ts")).printCompletion)),
 
-    command("explain", printing, "explain an error code and what to do about it")
-      .argument("[code]", "error code (default: list all codes)")
+    command("explain", printing, "explain an error code or a problem, and what to do")
+      .argument("[id]", "error code, or a problem's id or title (default: list all codes)")
+      .addHelpText(
+        "after",
+        examples("mosaik explain handler.failing", 'mosaik explain "db-2 disappeared"'),
+      )
       .action(run(async () => (await import("./explain.ts")).explain)),
 
     command("version", printing, "print the versions of mosaik and Node.js").action(

@@ -10,7 +10,6 @@ const reportAfterMs = 10_000;
 
 type FunctionFacts = { readonly function: string; readonly version: number };
 
-// The title has a row in docs/operations/monitoring.md.
 const NoHandler = defineProblem<FunctionFacts>("function.no-handler", {
   severity: "error",
   title: (facts) => `The function ${facts.function} has no handler`,

@@ -1,4 +1,4 @@
-// The problems that a client of the data nodes reports. Each title has a row in docs/operations/monitoring.md.
+// The problems that a client of the data nodes reports. `mosaik explain` needs an explanation of each.
 import { defineProblem } from "@mosaik/transport";
 
 /** The data nodes hold the key space `found` instead of the key space that this client `used`. */

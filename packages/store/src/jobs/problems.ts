@@ -1,4 +1,4 @@
-// The problems that workers report. Each title has a row in docs/operations/monitoring.md.
+// The problems that workers report. `mosaik explain` needs an explanation of each.
 import { defineProblem } from "@mosaik/transport";
 import { companionSeparator } from "../engine/spaces/names.ts";
 

@@ -1,4 +1,4 @@
-// The problems that a data node reports. Each title has a row in docs/operations/monitoring.md.
+// The problems that a data node reports. `mosaik explain` needs an explanation of each.
 import { defineProblem } from "@mosaik/transport";
 import { defaultSpace } from "../engine/spaces/names.ts";
 

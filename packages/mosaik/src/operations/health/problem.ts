@@ -1,11 +1,12 @@
 import type { ProblemDefinition, ProblemFacts } from "@mosaik/transport";
+import { type CheckedProblemId, checkedProblems } from "./checked-problems.ts";
 
 /**
  * Something that is wrong in a network, with its evidence and remedy. The texts may contain names
  * chosen by peers, so escape them before you display them.
  */
 export interface Problem {
-  /** Identifies the problem. It stays the same for as long as the problem lasts. */
+  /** Identifies the problem. It stays the same for as long as the problem lasts, and `mosaik explain` accepts it. */
   readonly id: string;
   /**
    * `error` if something does not work. `warning` if it works, but with losses or without
@@ -64,15 +65,28 @@ export interface FoundProblem extends Omit<Problem, "since" | "endedAt"> {
   readonly explains: readonly Symptom[];
 }
 
-type Required = "id" | "severity" | "title" | "evidence" | "remedy" | "subject";
+type Required = "title" | "evidence" | "remedy" | "subject";
+type Details = Pick<FoundProblem, Required> & Partial<Omit<FoundProblem, Required | "id">>;
+
+/** What a check has found. `about` tells the problems of one kind apart, if there can be several. */
+type Finding = Details & { readonly kind: CheckedProblemId; readonly about?: string | undefined };
+
+/** Makes a problem of a check's finding, with the id and the usual severity of its kind. */
+export function found(finding: Finding): FoundProblem {
+  const { prefix, severity: usual } = checkedProblems[finding.kind];
+  const { kind, about, severity = usual, ...details } = finding;
+  return withDefaults({
+    id: about === undefined ? prefix : `${prefix} ${about}`,
+    severity,
+    ...details,
+  });
+}
 
 /**
  * Fills in the defaults of a problem: its start is unknown, it is reported at once, and no node is
  * to blame.
  */
-export function found(
-  init: Pick<FoundProblem, Required> & Partial<Omit<FoundProblem, Required>>,
-): FoundProblem {
+export function withDefaults(init: Details & Pick<FoundProblem, "id" | "severity">): FoundProblem {
   return {
     since: undefined,
     endedAt: undefined,

@@ -18,8 +18,8 @@ export function crashLoops({ at }: NetworkSnapshot, runs: readonly GoneNode[]): 
     if (last === undefined) return [];
     return [
       found({
-        id: `crash loop ${name}`,
-        severity: "warning",
+        kind: "node.crash-loop",
+        about: name,
         subject: { kind: "node", id: last.peer },
         title: `${name} keeps crashing`,
         evidence: `${loop.length} runs disappeared one after the other, each within a minute of the last`,

@@ -10,6 +10,7 @@ import {
 import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
 import type { ObservedNode } from "../../snapshot/observed-node.ts";
 import { type ObservedSpace, spacesOffered } from "../../snapshot/spaces.ts";
+import { type CheckedProblemId, checkedProblems } from "../checked-problems.ts";
 import { countOf, formatSpan, listOf } from "../format.ts";
 import { type FoundProblem, found, symptom } from "../problem.ts";
 
@@ -92,9 +93,9 @@ function missing(snapshot: NetworkSnapshot, space: string): FoundProblem {
       ? ""
       : `; if it is no longer needed: mosaik data retire ${quoteForShell(space)} --force`;
   return found({
-    id: `no data node ${space}`,
+    kind: "data.missing",
+    about: space,
     explains: [symptom(PlacementBlocked, { space })],
-    severity: "error",
     subject: dataOf(space),
     title: snapshot.namesSpaces
       ? `The space ${space} has no data node`
@@ -151,9 +152,9 @@ function withoutDataNode(snapshot: NetworkSnapshot): FoundProblem[] {
     const isNamed = snapshot.namesSpaces;
     const others = served.length > 0 ? `; data nodes serve only ${listOf(served)}` : "";
     return found({
-      id: `no data node ${space}`,
+      kind: "data.missing",
+      about: space,
       explains: [symptom(PlacementBlocked, { space })],
-      severity: "error",
       subject: network,
       title: isNamed ? `The space ${space} has no data node` : "The network has no data node",
       evidence:
@@ -188,9 +189,9 @@ function mixed(snapshot: NetworkSnapshot, { name, dataNodes }: ObservedSpace): F
   if (onDisk.length === 0 || inMemory.length === 0) return [];
   return [
     found({
-      id: `mixed data nodes ${name}`,
+      kind: "data.mixed-storage",
+      about: name,
       explains: [symptom(SpaceSplit, { space: name })],
-      severity: "error",
       subject: network,
       title: `Data nodes in memory and on disk run${inSpace(snapshot, name) || " in one network"}`,
       evidence: `they never share their data; on disk: ${namesOf(snapshot, onDisk)}; in memory: ${namesOf(snapshot, inMemory)}`,
@@ -202,9 +203,9 @@ function mixed(snapshot: NetworkSnapshot, { name, dataNodes }: ObservedSpace): F
 function lost(snapshot: NetworkSnapshot): FoundProblem[] {
   return clientsIn(snapshot, "data-lost").map(([space, clients]) =>
     found({
-      id: `data lost ${space}`,
+      kind: "data.lost",
+      about: space,
       explains: [symptom(DataLost, { space })],
-      severity: "error",
       subject: network,
       title: `The data nodes have lost the shared data${inSpace(snapshot, space)}`,
       evidence: `they hold a new key space instead of the key space that ${namesOf(snapshot, clients)} used`,
@@ -224,10 +225,10 @@ function full(snapshot: NetworkSnapshot, { name, dataNodes }: ObservedSpace): Fo
   const isVoterAbsent = !dataNodes.some(({ peer }) => peer === setBy);
   return [
     found({
-      id: `data ${level} ${name}`,
+      kind: isFull ? "data.full" : "data.nearly-full",
+      about: name,
       // A data node goes on reporting a level until the data is well below it.
       explains: [SpaceFull, SpaceNearlyFull].map((problem) => symptom(problem, { space: name })),
-      severity: isFull ? "error" : "warning",
       subject: dataOf(name),
       title: `The ${snapshot.namesSpaces ? `space ${name}` : "key space"} is ${isFull ? "full" : "nearly full"}`,
       evidence:
@@ -251,8 +252,8 @@ function unserved(snapshot: NetworkSnapshot, { name, dataNodes }: ObservedSpace)
   if (dataNodes.some(({ problem }) => problem === undefined)) return [];
   return [
     found({
-      id: `data unserved ${name}`,
-      severity: "error",
+      kind: "data.unserved",
+      about: name,
       subject: { kind: "group", id: leader.group },
       title: `No data node serves requests${inSpace(snapshot, name)}`,
       evidence: leader.problem,
@@ -269,11 +270,10 @@ function ofQueues({ dataNodes: [report] }: ObservedSpace): FoundProblem[] {
   for (const trouble of report?.troubledQueues ?? []) {
     const { name, deadLetters, stuck, unserved, declined, stall, group } = trouble;
     if (group !== undefined) continue;
-    const warn = (kind: string, details: QueueFinding & Pick<FoundProblem, "title">) =>
-      problems.push(found({ id: `${kind} ${name}`, severity: "warning", ...details }));
+    const warn = (kind: CheckedProblemId, details: QueueFinding & Pick<FoundProblem, "title">) =>
+      problems.push(found({ kind, about: name, ...details }));
     if (deadLetters > 0) {
-      warn("dead letters", {
-        severity: "notice",
+      warn("queue.dead-letters", {
         title: `The queue ${name} has dead letters`,
         evidence: `${countOf(deadLetters, "job")} failed permanently`,
         subject: { kind: "queue", id: name, jobs: "failed" },
@@ -282,17 +282,17 @@ function ofQueues({ dataNodes: [report] }: ObservedSpace): FoundProblem[] {
       });
     }
     if (stall !== undefined) {
-      const { what, ...details } = stalled(name, stall);
-      warn(what, { title: `The queue ${name} ${what}`, ...details });
+      const { kind, ...details } = stalled(name, stall);
+      warn(kind, { title: `The queue ${name} ${checkedProblems[kind].prefix}`, ...details });
     }
     if (stuck > 0) {
-      warn("stuck handlers", {
+      warn("queue.stuck-handlers", {
         title: `The queue ${name} has stuck handlers`,
         ...stuckHandlers(name, stuck),
       });
     }
     if (declined > 0) {
-      warn("declined jobs", {
+      warn("queue.declined", {
         title: `The queue ${name} has jobs that its workers cannot run`,
         evidence: `it has ${countOf(declined, "declined job")}, and the oldest has waited for more than a minute`,
         subject: { kind: "queue", id: name, jobs: "declined" },
@@ -301,7 +301,7 @@ function ofQueues({ dataNodes: [report] }: ObservedSpace): FoundProblem[] {
       });
     }
     if (unserved > 0) {
-      warn("no worker", {
+      warn("queue.no-worker", {
         title: `The queue ${name} has jobs but no worker`,
         evidence: `it has ${countOf(unserved, "waiting job")}, and the oldest has waited for more than 5 minutes`,
         subject: { kind: "queue", id: name },
@@ -319,9 +319,9 @@ function ofConsumerGroups({ dataNodes: [report] }: ObservedSpace): FoundProblem[
     const { name, group, isAtRisk, isOutOfRoom, stuck, unserved, declined, stall } = trouble;
     if (group === undefined) continue;
     const { log, lag, oldestMs, missed, deadLetters, workers } = group;
-    const add = (what: string, details: QueueFinding) => {
-      const title = `The consumer group ${group.name} of ${log} ${what}`;
-      problems.push(found({ id: `${what} ${name}`, severity: "warning", title, ...details }));
+    const add = (kind: CheckedProblemId, details: QueueFinding) => {
+      const title = `The consumer group ${group.name} of ${log} ${checkedProblems[kind].prefix}`;
+      problems.push(found({ kind, about: name, title, ...details }));
     };
     const backlog = `it is ${countOf(lag, "event")} behind, and the oldest was appended ${formatSpan(oldestMs)} ago`;
     const loss = `the retention has removed ${countOf(missed, "event")} before the group came to them`;
@@ -338,22 +338,21 @@ function ofConsumerGroups({ dataNodes: [report] }: ObservedSpace): FoundProblem[
           ];
     if (group.isOvertaken) {
       const remedy = `a worker is told what is missing, so that you can make up for it; ${catchUp}`;
-      add("has missed events", { severity: "error", subject, evidence: loss, remedy, command });
+      add("log.events-missed", { subject, evidence: loss, remedy, command });
     } else if (isAtRisk) {
-      add("will soon miss events", {
+      add("log.at-risk", {
         evidence: `${backlog}; that is ${Math.floor(100 * Math.min(1, group.retentionUsed))} % of what the log retains`,
         subject,
         remedy: `raising \`retain\` of the log gains time; ${catchUp}`,
         command,
       });
     } else if (unserved > 0)
-      add("has events but no worker", { subject, evidence: backlog, remedy: catchUp, command });
+      add("log.no-worker", { subject, evidence: backlog, remedy: catchUp, command });
     if (isOutOfRoom) {
       const evidence = `${backlog}; it has pending events or dead letters, and the key space has no room for more of them`;
       const remedy =
         "a shorter retention would remove events that the group still needs, so raise quotaBytes, delete other data, or fix or remove those events";
-      add("waits for room", {
-        severity: "error",
+      add("log.out-of-room", {
         subject: { kind: "queue", id: name },
         evidence,
         remedy,
@@ -361,7 +360,7 @@ function ofConsumerGroups({ dataNodes: [report] }: ObservedSpace): FoundProblem[
       });
     }
     if (trouble.isAtLimit) {
-      add("is held up by waiting events", {
+      add("log.held-up", {
         subject: { kind: "queue", id: name },
         evidence: `${backlog}; so many events wait for a retry or for their keys that it takes no further event`,
         remedy: "fix what makes its events fail or wait, or discard them",
@@ -369,7 +368,7 @@ function ofConsumerGroups({ dataNodes: [report] }: ObservedSpace): FoundProblem[
       });
     }
     if (deadLetters > 0) {
-      add("has dead letters", {
+      add("log.dead-letters", {
         // One of them may stand for missed events, and nothing else reports that loss any more.
         severity: missed > 0 ? "warning" : "notice",
         evidence: `it has ${countOf(deadLetters, "dead letter")}${missed > 0 ? `, and ${loss}` : ""}`,
@@ -379,12 +378,12 @@ function ofConsumerGroups({ dataNodes: [report] }: ObservedSpace): FoundProblem[
       });
     }
     if (stall !== undefined) {
-      const { what, ...details } = stalled(name, stall);
-      add(what, details);
+      const { kind, ...details } = stalled(name, stall);
+      add(kind, details);
     }
-    if (stuck > 0) add("has stuck handlers", stuckHandlers(name, stuck));
+    if (stuck > 0) add("log.stuck-handlers", stuckHandlers(name, stuck));
     if (declined > 0) {
-      add("has events that its workers cannot read", {
+      add("log.declined", {
         evidence: `it has ${countOf(declined, "declined event")}, and the oldest has waited for more than a minute`,
         subject: { kind: "queue", id: name, jobs: "declined" },
         remedy: "read the reasons, then roll back or deploy a release that can read the events",
@@ -398,12 +397,12 @@ function ofConsumerGroups({ dataNodes: [report] }: ObservedSpace): FoundProblem[
 function stalled(
   queue: string,
   stall: "failing" | "idle",
-): QueueFinding & { readonly what: string } {
+): QueueFinding & { readonly kind: CheckedProblemId } {
   const subject = { kind: "queue", id: queue } as const;
   switch (stall) {
     case "failing":
       return {
-        what: "keeps failing",
+        kind: "queue.failing",
         subject,
         evidence:
           "its attempts have failed or been interrupted for more than 5 minutes, and nothing has completed",
@@ -412,7 +411,7 @@ function stalled(
       };
     case "idle":
       return {
-        what: "starts nothing",
+        kind: "queue.idle",
         subject,
         evidence: "it has a backlog and workers, but nothing has started for more than 5 minutes",
         remedy:

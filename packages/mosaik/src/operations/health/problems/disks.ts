@@ -22,8 +22,8 @@ function damagedFiles(snapshot: NetworkSnapshot, { peer }: ObservedNode): FoundP
   if (logs.length === 0) return [];
   return [
     found({
-      id: `damaged ${peer}`,
-      severity: "warning",
+      kind: "disk.damaged",
+      about: peer,
       subject: { kind: "node", id: peer },
       title: `The disk of ${snapshot.nameOf(peer)} damaged files`,
       evidence: `${countOf(logs.length, "log")} could not be read; groups get the data from other members`,

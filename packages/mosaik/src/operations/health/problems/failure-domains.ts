@@ -26,7 +26,8 @@ export function failureDomainProblems(snapshot: NetworkSnapshot): FoundProblem[]
         .map(({ peer }) => snapshot.nameOf(peer));
       if (2 * inside.length <= voters.length) return [];
       return found({
-        id: `one failure domain ${name}`,
+        kind: "data.one-failure-domain",
+        about: name,
         severity: couldSpread ? "warning" : "notice",
         subject: dataOf(name),
         title: `The ${snapshot.namesSpaces ? `space ${name}` : "key space"} depends on one failure domain`,

@@ -12,6 +12,7 @@ import { defaultSpace, SpaceSplit, spaceOfMachine } from "@mosaik/store/internal
 import { remedyOf } from "@mosaik/transport/internal";
 import { doesWithout, type ObservedGroup } from "../../snapshot/groups.ts";
 import { type NetworkSnapshot, withNames } from "../../snapshot/network-snapshot.ts";
+import type { CheckedProblemId } from "../checked-problems.ts";
 import { countOf, formatCatchUp, formatMargin, listOf } from "../format.ts";
 import { type FoundProblem, found, symptom } from "../problem.ts";
 import { spaceFlag } from "./data.ts";
@@ -105,15 +106,15 @@ function isOwnGroupInMemory(group: ObservedGroup): boolean {
 const namesOf = (groups: GroupsWithSamePeers): string => listOf(groups.map(({ name }) => name));
 
 /** Returns the fields that all group problems share. */
-function about(kind: string, { id }: ObservedGroup, severity: "error" | "warning") {
-  return { id: `${kind} ${id}`, severity, subject: { kind: "group", id } } as const;
+function about(kind: CheckedProblemId, { id }: ObservedGroup) {
+  return { kind, about: id, subject: { kind: "group", id } } as const;
 }
 
 function diverged(group: ObservedGroup): FoundProblem[] {
   if (group.states !== "differ") return [];
   return [
     found({
-      ...about("states", group, "error"),
+      ...about("group.diverged", group),
       title: `${group.name} has diverged`,
       explains: [symptom(GroupDiverged, { group: group.id })],
       evidence: "members have different states at the same log position",
@@ -148,7 +149,7 @@ function split(snapshot: NetworkSnapshot, group: ObservedGroup): FoundProblem[] 
   const others = hidden.map((id) => `${id} (on nodes that do not allow inspection)`);
   return [
     found({
-      ...about("split", group, "error"),
+      ...about("group.split-brain", group),
       explains: [
         symptom(GroupSplit, { group: group.id }),
         ...(space === undefined ? [] : [symptom(SpaceSplit, { space })]),
@@ -186,8 +187,8 @@ function halted(snapshot: NetworkSnapshot): FoundProblem[] {
     const margins = all.map(({ group }) => `${group.name}: ${formatMargin(group)}`);
     return [
       found({
-        ...about("halted", first.group, "error"),
-        id: `halted ${peer}`,
+        ...about("group.halted", first.group),
+        about: peer,
         explains: [symptom(GroupHalted, {}, peer), symptom(GroupAlarmRaised, {}, peer)],
         title: `${snapshot.nameOf(peer)} halted in ${listOf(all.map(({ group }) => group.name))}`,
         evidence: [withNames(snapshot, first.reason), ...margins].join("; "),
@@ -252,14 +253,15 @@ function alarms(snapshot: NetworkSnapshot): FoundProblem[] {
   return [...raised].map(([key, { peer, kind, reason, group }]) => {
     const name = snapshot.nameOf(peer);
     const common = {
-      ...about("alarm", group, "warning"),
-      id: `alarm ${key}`,
+      ...about("group.alarm", group),
+      about: key,
       explains: [symptom(GroupAlarmRaised, {}, peer)],
       evidence: reason,
     };
     if (kind === "hung-disk") {
       return found({
         ...common,
+        kind: "disk.hung",
         severity: group.canCommit ? "warning" : "error",
         title: `The disk of ${name} hangs`,
         evidence: `${reason}; ${group.name}: ${formatMargin(group)}`,
@@ -269,6 +271,7 @@ function alarms(snapshot: NetworkSnapshot): FoundProblem[] {
     if (kind === "hung-lead") {
       return found({
         ...common,
+        kind: "group.lead-hung",
         title: `${name} cannot do the work of a leader of ${group.name}`,
         remedy: "restart the node, and give the requests of that function its signal or a timeout",
       });
@@ -276,6 +279,7 @@ function alarms(snapshot: NetworkSnapshot): FoundProblem[] {
     const diskRemedy = diskRemedies.get(kind);
     return found({
       ...common,
+      kind: diskRemedy ? "disk.needs-attention" : "group.alarm",
       title: diskRemedy ? `The disk of ${name} needs attention` : `${name} raises an alarm`,
       remedy: diskRemedy ?? "check the node's log",
     });
@@ -296,8 +300,8 @@ function behind(snapshot: NetworkSnapshot, group: ObservedGroup): FoundProblem[]
     if (doesWithout(group, peer)) return [];
     return [
       found({
-        ...about("lag", group, "warning"),
-        id: `lag ${group.id} ${peer}`,
+        ...about("group.member-behind", group),
+        about: `${group.id} ${peer}`,
         explains: [symptom(GroupOffline, { group: group.id }, peer)],
         title: `${snapshot.nameOf(peer)} is ${catchUp ? "catching up" : "behind"} in ${plainName(group)}`,
         evidence: catchUp ? formatCatchUp(catchUp) : `${lag} positions behind the leader`,
@@ -318,7 +322,7 @@ function notStarted(snapshot: NetworkSnapshot, groups: GroupsWithSamePeers): Fou
     : "start the others";
   return found({
     // With the id of a stopped group, the wait for the founders would use up the grace period of the first election.
-    ...about("unstarted", first, "error"),
+    ...about("group.not-started", first),
     explains: groups.map(({ id }) => symptom(GroupOffline, { group: id })),
     title: `${namesOf(groups)} ${groups.length === 1 ? "has" : "have"} not started`,
     evidence: withNames(snapshot, reason),
@@ -334,7 +338,7 @@ function notStarted(snapshot: NetworkSnapshot, groups: GroupsWithSamePeers): Fou
 function withoutLeader(groups: GroupsWithSamePeers): FoundProblem {
   const [first] = groups;
   return found({
-    ...about("stopped", first, "error"),
+    ...about("group.no-leader", first),
     explains: groups.map(({ id }) => symptom(GroupOffline, { group: id })),
     title: `${namesOf(groups)} ${groups.length === 1 ? "has" : "have"} no leader`,
     evidence: `${first.present} of ${first.voters} voters are present and have not elected one`,
@@ -372,7 +376,7 @@ function withoutQuorum(snapshot: NetworkSnapshot, groups: GroupsWithSamePeers): 
   const appeared = `; new nodes have appeared, but cannot vote: ${listOf(newNodes)}`;
   const forEach = groups.length > 1 ? ", and likewise for the other groups" : "";
   return found({
-    ...about("stopped", first, "error"),
+    ...about("group.no-quorum", first),
     explains: groups.map(({ id }) => symptom(GroupOffline, { group: id })),
     title: `${namesOf(groups)} cannot commit`,
     evidence:
@@ -412,7 +416,7 @@ function unstable(snapshot: NetworkSnapshot, groups: GroupsWithSamePeers): Found
   const { count, since } = changesOf(snapshot, first);
   const isOne = groups.length === 1;
   return found({
-    ...about("leaders", first, "warning"),
+    ...about("group.unstable", first),
     title: `${namesOf(groups)} ${isOne ? "keeps changing its leader" : "keep changing their leaders"}`,
     evidence: `${count} changes in the last minute; writes wait during each election`,
     remedy:
@@ -434,7 +438,7 @@ function heldBack(snapshot: NetworkSnapshot, group: ObservedGroup): FoundProblem
   );
   return [
     found({
-      ...about("upgrade", group, "warning"),
+      ...about("group.upgrade-pending", group),
       title: `${group.name} uses no feature of the latest release yet`,
       evidence: `${listOf(names)} ${waits.length === 1 ? "has" : "have"} not been upgraded`,
       remedy: "upgrade these members, and start any that are down",

@@ -1,6 +1,7 @@
 // A problem that a node can see by itself needs only `defineProblem`, in the package that reports it.
-// For any other problem, add a function to the file of its subject. Each title has a row in the table in
-// docs/operations/monitoring.md. `mosaik status`, `top`, `doctor`, the alerts and the inspector then show it.
+// For any other problem, add its kind to ../checked-problems.ts, and a function to the file of its subject.
+// `mosaik status`, `top`, `doctor`, the alerts and the inspector then show it.
+// Every problem needs an explanation in packages/cli/src/commands/problem-pages/.
 // A problem with a `graceMs` also needs a case in ../../doubts.test.ts.
 // If it needs a section that no check reads yet, add that section to ../../report.ts.
 import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";

@@ -21,8 +21,8 @@ export function lostGroupProblems(snapshot: NetworkSnapshot): FoundProblem[] {
     if (unnamed > 0)
       names.push(`${groups.length === 1 ? "the group" : countOf(unnamed, "group")} of ${nodes}`);
     return found({
-      id: `lost group ${groups[0]?.offer}`,
-      severity: "error",
+      kind: "group.lost",
+      about: groups[0]?.offer,
       // The group has no page any more, and what an operator can start or dismiss are its nodes.
       subject: { kind: "node", id: first },
       title: `No member of ${listOf(names)} is running`,

@@ -18,7 +18,7 @@ export function moveProblems({ spaces }: NetworkSnapshot): FoundProblem[] {
     const [report] = dataNodes;
     if (report?.move === undefined) continue;
     const side = { ...report.move, ageMs: report.now - report.move.startedAt };
-    const id = `move ${side.from} ${side.id}`;
+    const id = `${side.from} ${side.id}`;
     moves.set(id, { ...moves.get(id), [side.phase === "arriving" ? "target" : "source"]: side });
   }
   return [...moves].flatMap(([id, { source, target }]) => {
@@ -28,7 +28,8 @@ export function moveProblems({ spaces }: NetworkSnapshot): FoundProblem[] {
     const effect = effectOf(source, target);
     const leftover = `it has left a copy in ${phase === "moved" ? from : to}, which takes up room and blocks other moves`;
     return found({
-      id,
+      kind: "data.move-unfinished",
+      about: id,
       severity: effect === undefined ? "warning" : "error",
       subject: dataOf(from),
       title: `The move from ${from} to ${to} has not finished`,

@@ -37,8 +37,7 @@ export function lostReader({ nodes, gone }: NetworkSnapshot): FoundProblem | und
   const lost = nodes.filter(({ access }) => access === "silent").length + gone.length;
   if (lost === 0 || lost < nodes.length + gone.length) return undefined;
   return found({
-    id: "reader",
-    severity: "error",
+    kind: "network.out-of-reach",
     subject: { kind: "node", id: "" },
     graceMs: reconnectMs,
     isOutage: true,
@@ -66,9 +65,9 @@ export function nodeFaults(snapshot: NetworkSnapshot): FoundProblem[] {
 function starved(snapshot: NetworkSnapshot): FoundProblem[] {
   return snapshot.nodes.filter(isStarved).map(({ peer }) =>
     found({
-      id: `starved ${peer}`,
+      kind: "node.starved",
+      about: peer,
       explains: [symptom(GroupAlarmRaised, {}, peer)],
-      severity: "warning",
       subject: { kind: "node", id: peer },
       title: `The process of ${snapshot.nameOf(peer)} is starved`,
       evidence: "its event loop keeps standing still, and not for writes to its log",
@@ -139,8 +138,8 @@ function anonymousGone(snapshot: NetworkSnapshot, gone: readonly GoneNode[]): Fo
   const peers = gone.map(({ peer }) => peer);
   return [
     found({
-      id: `node ${first.peer}`,
-      severity: "warning",
+      kind: "node.disappeared",
+      about: first.peer,
       subject: { kind: "node", id: first.peer },
       title: `${listOf(lastingNames(snapshot, gone))} disappeared`,
       evidence: `${listOf(peers.map(snapshot.nameOf).sort())} crashed, froze, lost the connection or exited without node.close()`,
@@ -181,8 +180,8 @@ function disappeared(snapshot: NetworkSnapshot, gone: readonly GoneNode[]): Foun
     ? "it did not leave gracefully: it crashed, froze or was cut off"
     : `${peers.length} nodes disappeared at about the same time, perhaps because their machine or network failed`;
   return found({
-    id: `node ${first}`,
-    severity: "warning",
+    kind: "node.disappeared",
+    about: first,
     subject: { kind: "node", id: first },
     title: `${names} disappeared`,
     evidence: [cause, ...starving, ...effects].join("; "),
@@ -213,8 +212,8 @@ function unanswering(snapshot: NetworkSnapshot, silent: readonly ObservedNode[])
   const isOne = silent.length === 1;
   return [
     found({
-      id: `node ${first.peer}`,
-      severity: "warning",
+      kind: "node.silent",
+      about: first.peer,
       graceMs: reconnectMs,
       isOutage: true,
       subject: { kind: "node", id: first.peer },
@@ -242,8 +241,8 @@ function absentVoter(snapshot: NetworkSnapshot, peer: string): FoundProblem {
     ? "wait until its replacement has caught up and takes over its vote"
     : "start it again, or check its connection to the leader";
   return found({
-    id: `node ${peer}`,
-    severity: "warning",
+    kind: "group.voter-missing",
+    about: peer,
     subject: { kind: "node", id: peer },
     title: `${snapshot.nameOf(peer)} is missing from ${listOf(its.map(({ name }) => name))}`,
     evidence: margins.join("; "),
@@ -270,8 +269,8 @@ function dark({ nodes, groups, nameOf }: NetworkSnapshot, known: Peers): FoundPr
     const silentMs = failed.some((node) => isMember(node, groups)) ? 0 : noticeMs;
     return [
       found({
-        id: `access ${kind}`,
-        severity: "warning",
+        kind: "access.failed",
+        about: kind,
         subject: { kind: "node", id: first.peer },
         title: `${failed.length} of ${countOf(nodes.length, "node")} cannot be inspected`,
         evidence: `${listOf(failed.map(({ peer }) => nameOf(peer)))}: ${failure}`,
@@ -292,8 +291,7 @@ function withoutDiagnostics({ nodes, nameOf }: NetworkSnapshot): FoundProblem[] 
   if (first === undefined) return [];
   return [
     found({
-      id: "access no diagnostics",
-      severity: "warning",
+      kind: "access.no-diagnostics",
       subject: { kind: "node", id: first },
       title: `${peers.length} of ${countOf(nodes.length, "node")} ${peers.length === 1 ? "has" : "have"} no diagnostics service`,
       evidence: `the streams, groups and problems of ${listOf(peers.map(nameOf))} are unknown`,
@@ -328,8 +326,7 @@ function withoutAddress({ nameOf }: NetworkSnapshot, peers: readonly string[]): 
   if (peers.length === 0) return [];
   return [
     found({
-      id: "access no address",
-      severity: "notice",
+      kind: "access.no-address",
       subject: { kind: "node", id: "" },
       title: "Clients without an address cannot be inspected",
       evidence: `the problems of ${listOf(peers.map(nameOf).sort())} are unknown`,
@@ -344,8 +341,7 @@ function unread({ nodes }: NetworkSnapshot): FoundProblem[] {
   if (length === 0) return [];
   return [
     found({
-      id: "access queued",
-      severity: "warning",
+      kind: "access.queued",
       subject: { kind: "node", id: "" },
       title: `${length} of ${countOf(nodes.length, "node")} ${length === 1 ? "has" : "have"} not been read yet`,
       evidence: "the nodes of a large network are read in turn, so their problems are unknown",
@@ -367,9 +363,9 @@ function unreachable(snapshot: NetworkSnapshot, known: Peers): FoundProblem[] {
     const { address, reason } = first.tried;
     return [
       found({
-        id: `dials ${peer}`,
+        kind: "node.dials-failing",
+        about: peer,
         explains: [symptom(PeerUnreachable, { peer })],
-        severity: "warning",
         subject: { kind: "node", id: peer },
         title: `${listOf(failed.map(({ by }) => snapshot.nameOf(by)))} cannot reach ${snapshot.nameOf(peer)}`,
         evidence: `${address}: ${reason}`,
@@ -422,9 +418,9 @@ function duplicates({ nodes, nameOf }: NetworkSnapshot): FoundProblem[] {
     const places = other === "" ? `one at ${one}` : `one at ${one}, the other at ${other}`;
     return [
       found({
-        id: `key ${peer}`,
+        kind: "node.duplicate",
+        about: peer,
         explains: [symptom(NodeDuplicated, {}, peer)],
-        severity: "error",
         subject: { kind: "node", id: peer },
         title: `Two nodes run with the key of ${nameOf(peer)}`,
         evidence: `${places}: this can cause data loss in groups`,
@@ -458,9 +454,9 @@ function clocks({ nodes, nameOf }: NetworkSnapshot): FoundProblem[] {
   const wrong = [...ahead].filter(([, aheadMs]) => Math.abs(aheadMs - medianMs) > driftMs);
   return wrong.map(([peer, aheadMs]) =>
     found({
-      severity: "warning",
+      kind: "clock.wrong",
+      about: peer,
       remedy: "synchronize it with NTP",
-      id: `clock ${peer}`,
       explains: [symptom(ClockDiffers, { peer }), symptom(ClockDiffers, {}, peer)],
       subject: { kind: "node", id: peer },
       title: `The clock of ${nameOf(peer)} is wrong`,
@@ -496,8 +492,8 @@ function flapping(snapshot: NetworkSnapshot): FoundProblem[] {
     if (most === 0) return [];
     return [
       found({
-        id: `flapping ${name}`,
-        severity: "warning",
+        kind: "node.flapping",
+        about: name,
         subject: { kind: "node", id: peer },
         title: `${nameOf(peer)} keeps leaving and rejoining`,
         evidence: `disappeared ${most} times, each within a minute of the last`,
@@ -523,8 +519,7 @@ function versions({ nodes }: NetworkSnapshot): FoundProblem[] {
   const [fewest] = releases.map(([, at]) => at).sort((a, b) => a.length - b.length);
   return [
     found({
-      id: "versions",
-      severity: "warning",
+      kind: "network.mixed-versions",
       subject: { kind: "node", id: fewest?.[0]?.peer ?? "" },
       title: `Nodes run ${releases.length} different versions`,
       evidence: `${name} ${releases.map(([release, at]) => `${release} on ${at.length}`).join(", ")}`,
@@ -547,8 +542,7 @@ function forged({ nodes, nameOf }: NetworkSnapshot): FoundProblem[] {
   if (first === undefined) return [];
   return [
     found({
-      id: "forged",
-      severity: "error",
+      kind: "catalog.forged",
       subject: { kind: "node", id: first.peer },
       title: "A node sends forged catalog entries",
       evidence: `${listOf(receivers.map(({ peer }) => nameOf(peer)))} refused them`,

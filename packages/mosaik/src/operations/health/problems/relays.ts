@@ -25,12 +25,13 @@ export function relayProblems(snapshot: NetworkSnapshot): FoundProblem[] {
     for (const pair of relayedVotersOf(snapshot, group)) {
       const { ends, relay, hasSpareRelay, ageMs } = pair;
       const peers = ends.map(({ peer }) => peer).sort();
-      const id = `relayed ${peers.join(" ")}`;
+      const id = peers.join(" ");
       // A grace period would hide the problem from a command that looks only for a few seconds.
       if (ageMs < upgradeMs || problems.has(id)) continue;
       const consequence = hasSpareRelay ? "have to change to another relay" : "lose each other";
       const problem = found({
-        id,
+        kind: "group.relayed",
+        about: id,
         // Nodes that do not listen, such as pages, are meant to use relays.
         severity: ends.every(({ node }) => node?.dialsOnly) ? "notice" : "warning",
         subject: { kind: "group", id: group.id },

@@ -7,7 +7,7 @@ import { doesWithout } from "../../snapshot/groups.ts";
 import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
 import { clockAheadMs, isBeforeStart, type ObservedNode } from "../../snapshot/observed-node.ts";
 import { countOf, listOf, withoutSource } from "../format.ts";
-import { type FoundProblem, found, type Symptom, symptom } from "../problem.ts";
+import { type FoundProblem, found, type Symptom, symptom, withDefaults } from "../problem.ts";
 import { reportedLoss } from "./stream-losses.ts";
 
 /**
@@ -96,7 +96,7 @@ function together(snapshot: NetworkSnapshot, reports: readonly Report[]): FoundP
   const loss = reportedLoss(snapshot, reports);
   const evidence = `on ${listOf([...names].sort())}, ${withoutRemedy(message, remedy)}`;
   return [
-    found({
+    withDefaults({
       id: `reported ${withoutSource(title, peer)}`,
       severity,
       title: title.replaceAll(peer, () => snapshot.nameOf(peer)),
@@ -134,7 +134,8 @@ function omittedBy({ nameOf }: NetworkSnapshot, { peer, problems }: ObservedNode
   const { count, severity } = problems.omitted;
   return [
     found({
-      id: `omitted ${peer}`,
+      kind: "node.too-many-problems",
+      about: peer,
       severity,
       title: `${nameOf(peer)} has more problems than it can send`,
       subject: { kind: "node", id: peer },

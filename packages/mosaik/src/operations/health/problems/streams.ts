@@ -42,7 +42,8 @@ function withoutProducer(
   const wait = `${countOf(consumers.length, "consumer")} ${consumers.length === 1 ? "waits" : "wait"}`;
   const isKnown = last.length > 0;
   return found({
-    id: `producers ${id}`,
+    kind: "stream.no-producer",
+    about: id,
     subject: { kind: "stream", id },
     severity: isKnown ? "error" : "warning", // it may be for commands that come rarely
     title: `${name} has no producer`,
@@ -75,9 +76,9 @@ function incompatible(
   const receivers = names(pairs.map(({ consumer }) => consumer));
   const [cause] = explainNoSubscription(first.consumer, first.producer, id);
   return found({
-    id: `format ${id}`,
+    kind: "stream.format-differs",
+    about: id,
     explains: [symptom(StreamIncompatible, { stream: name })],
-    severity: "error",
     subject: { kind: "stream", id },
     title: `${receivers} cannot read ${name} from ${names(pairs.map(({ producer }) => producer))}`,
     evidence: cause?.text ?? "their definitions of the stream differ",
@@ -113,8 +114,8 @@ function refusedByAll(
     const node = snapshot.nameOf(peer);
     return [
       found({
-        id: `refused ${id} ${peer}`,
-        severity: "error",
+        kind: "stream.refused",
+        about: `${id} ${peer}`,
         graceMs: meetingMs,
         subject: { kind: "stream", id },
         title: `${own.length === 1 ? node : `a consumer on ${node}`} receives nothing from ${name}`,
@@ -143,8 +144,8 @@ function lostKeys(
   );
   return [...Map.groupBy(overflowing, ({ consumer }) => consumer)].map(([consumer, own]) =>
     found({
-      id: `keys ${id} ${consumer}`,
-      severity: "warning",
+      kind: "stream.keys-lost",
+      about: `${id} ${consumer}`,
       causedBy: [consumer],
       subject: { kind: "stream", id },
       title: `${snapshot.nameOf(consumer)} loses keys of ${name}`,
@@ -222,8 +223,8 @@ function tooSlow(
     return `${about}${pace === undefined ? "" : `${pace}; `}${queue}, ${lost} were lost`;
   });
   return found({
-    id: `slow ${consumer}`,
-    severity: "warning",
+    kind: "stream.slow-consumer",
+    about: consumer,
     causedBy: [consumer],
     subject: { kind: "stream", id: streams[0]?.stream ?? "" },
     title: hasStopped

@@ -1,0 +1,22 @@
+import { problemSections } from "../../../packages/cli/src/commands/problem-pages/index.ts";
+import { manual, type ProblemPage } from "../../../packages/cli/src/commands/problem-pages/page.ts";
+
+/** The generated part of docs/reference/problems.md, which has a heading for each id. */
+export function problemReference(): string {
+  return Object.entries(problemSections)
+    .flatMap(([heading, pages]) => [
+      `## ${heading}`,
+      ...Object.entries(pages).flatMap(([id, page]) => paragraphsOf(id, page)),
+    ])
+    .join("\n\n");
+}
+
+function paragraphsOf(id: string, { severity, titles, text, see = [] }: ProblemPage): string[] {
+  const links = see.map((title) => `[${title}](../${manual[title]})`);
+  return [
+    `### ${id}`,
+    `${titles.map((title) => `*${title}*`).join(", or ")} (${severity})`,
+    ...text,
+    ...(links.length > 0 ? [`See ${links.join(", ")}.`] : []),
+  ];
+}
