@@ -1,6 +1,6 @@
 # Alert rules for Prometheus. Load them with `rule_files`. They show the same verdict on the whole network
 # as `mosaik status`, `mosaik top` and the inspector: scrape `mosaik status --metrics`, one per network.
-# monitoring.md says what to do about each problem.
+# ../reference/problems.md says what to do about each problem, and so does `mosaik explain TITLE`.
 groups:
   - name: mosaik
     rules:

@@ -1,4 +1,5 @@
-// Follows “An entry that ends the data nodes” in docs/operations/recovery.md, with three data nodes in processes of their own.
+// Follows “An entry that ends the data nodes” in docs/operations/troubleshooting.md, with three data nodes in
+// processes of their own.
 
 import { type ChildProcess, execFileSync, fork } from "node:child_process";
 import { once } from "node:events";

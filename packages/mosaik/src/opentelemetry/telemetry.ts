@@ -27,7 +27,18 @@ const optionNames: OptionNames<OpenTelemetryOptions> = {
 /**
  * Connects a node to OpenTelemetry. Calls, jobs, transactions and stream items then continue the active trace on
  * whichever node handles them, and the node's metrics go to the meter provider. It needs the package
- * `@opentelemetry/api`, and records nothing until the application has started an SDK.
+ * `@opentelemetry/api`, and records nothing until the application has started an SDK. A node without it does not load
+ * OpenTelemetry, and sends and stores nothing for it. Data nodes that only store data do not need it.
+ *
+ * The names of spans follow version 1.45 of the semantic conventions. The SDK decides which traces are recorded, for
+ * example by `OTEL_TRACES_SAMPLER=parentbased_traceidratio` and `OTEL_TRACES_SAMPLER_ARG=0.01`. A trace ends:
+ *
+ * - at a node without `telemetry`;
+ * - at a batch of stream items, which continues the first trace among its items and links to the others;
+ * - at a job or an event that adds to its own queue or log, which starts a new, linked trace. To break a loop through
+ *   several queues, write `context.with(ROOT_CONTEXT, () => queue.add(value))`;
+ * - in a `for await` loop over a stream, unless its body is wrapped in `consumer.process(delivery, handler)`;
+ * - at `log.read()`, and at a single read or write of a collection.
  *
  * @throws `TypeError` if an option is unknown, or is not a provider.
  * @example

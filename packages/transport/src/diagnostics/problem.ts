@@ -86,6 +86,7 @@ const optionNames: OptionNames<Omit<ProblemDefinition, "name">> = {
 /**
  * Defines a kind of problem that a service can report. The node sends the title, the severity and
  * the remedy with each problem, so `mosaik status`, the alerts and the inspector need no definition.
+ * It sends its 64 most severe problems, and the number of the rest.
  *
  * @throws `TypeError` for an unknown option, or if the severity, the title or the remedy is not valid.
  * @example

@@ -48,6 +48,11 @@ const optionNames: OptionNames<ServeHealthOptions> = { listen: true, signal: tru
  *   restart also runs `mosaik data can-stop` before each stop. No node is ready while a rule admits
  *   nobody because its yes lacks `until`.
  *
+ * A restart does not skip the first wait of a data node. Later, it stays ready while its disk is
+ * only slow, and while a replica moves to it or away from it. A hanging disk fails the probe within
+ * 20 seconds, even if nobody writes. A client stays ready while the data nodes are unreachable, so
+ * that their outage does not take every server out of the load balancer.
+ *
  * There is no authentication, and requests from web pages are refused. Closing the node does not
  * close the server, so that probes can see the graceful shutdown.
  *
