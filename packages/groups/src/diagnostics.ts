@@ -229,7 +229,8 @@ export const JoinInstanceAction = defineAction("groups.join-instance", {
 /**
  * Makes a member continue its group alone after most voters are lost for good. Fails while the
  * group has a leader, or if `compareSurvivors` puts another reachable member first. For an application's group in
- * memory, the same user on the member's machine may run it too.
+ * memory, the same user on the member's machine may run it too if the node checks no grants, because that user can
+ * read the group's key anyway. That never applies to the store, to a group on disks, or to a forwarded request.
  */
 export const RecoverAction = defineAction("groups.recover", {
   version: 1,

@@ -2,7 +2,8 @@
 export interface ConnectionTuning {
   /**
    * How long an outgoing connection may take, from its dial to its admission. That needs about seven
-   * round trips, so distant peers are never reached if it is too short. Default: 10,000.
+   * round trips, so distant peers are never reached if it is too short. For round trips between 1 and 1.5
+   * seconds, raise it on the node that dials. Default: 10,000.
    */
   readonly dialTimeoutMs?: number;
   /**

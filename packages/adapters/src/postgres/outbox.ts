@@ -40,7 +40,7 @@ export type OutboxNode = Pick<KeyspaceServices, "data" | "elect"> & {
 export interface OutboxOptions {
   /**
    * The table, as `"name"` or `"schema.name"`, each with up to 48 lower-case letters, digits and
-   * underscores. Default: `"mosaik.outbox"`.
+   * underscores. If a migration creates the table, pass the same name to `outboxSql`. Default: `"mosaik.outbox"`.
    */
   readonly table?: string | undefined;
   /**
@@ -63,7 +63,8 @@ export interface Outbox {
    * Adds a job if, and only if, the PostgreSQL transaction commits. It needs no answer from the
    * data nodes, so it also works while they are away. Await the call, or the transaction may commit
    * without the job, and the call then rejects. To go on after a failed call, make it under a
-   * savepoint, and roll back to that.
+   * savepoint, and roll back to that. An error of PostgreSQL itself, such as a missing table or a timeout, aborts the
+   * transaction as it does for any statement.
    *
    * The name of the queue or log may have up to 111 characters. Replacements of one job (`replace: true`) keep their
    * order without a key. A call that is not awaited may land on either side of a savepoint.

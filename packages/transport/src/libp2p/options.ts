@@ -27,7 +27,8 @@ export interface Libp2pTransportOptions {
    *
    * The node has such a learned address tested every 30 seconds, and withdraws it after three failures in a row. Peers
    * learn of at most 16 addresses. If a node has more, it keeps room for its relays, and then takes the addresses that
-   * its options name, those at which a peer has reached it, and the others.
+   * its options name, those at which a peer has reached it, and the others. A node that has this option, or is
+   * confined to its machine, learns no address.
    */
   readonly announce?: readonly string[];
   /**
