@@ -37,7 +37,10 @@ export interface ValueOptions<Value, Input = Value> extends SpaceOptions {
    *
    * A spread and `Object.assign` copy the symbol, whereas JSON, codecs and `structuredClone` leave it out, and logs
    * show none of the fields. What a definition has written itself is never unknown to it, so `trim()` and defaults
-   * need no option.
+   * need no option. An object without such fields has no symbol, and the symbol's value differs between two reads.
+   *
+   * An update is refused if an array loses more items with such fields than it loses in length. The objects inside
+   * its items, such as `lines[].price`, are counted in the same way.
    *
    * Carried fields are stored as they were read, under any key of the same collection. `compareAndSet` does not
    * compare them, and keeps their current values. If the writer's schema knows such a field, it takes precedence over

@@ -54,7 +54,8 @@ export interface EventInfo {
    * For an event that a recorder has appended, the number of items that the log lacks between it and
    * the previous recorded item of its producer's run. It is 0 for all other events.
    *
-   * In a consumer group, every attempt gets the same number, and so does the dead letter.
+   * In a consumer group, every attempt gets the same number, and so does the dead letter. In a view, each part of an
+   * event gets the same number, and `reduce` does not see it if the event is ignored.
    */
   readonly missingBefore: number;
 }

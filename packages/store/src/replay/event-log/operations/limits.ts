@@ -10,7 +10,10 @@ export const logLimits = {
   pageScale: 4,
   /** The most consumer groups of one log. Each append offers its events to all of them. */
   groups: 128,
-  /** How long a log remembers how far it has recorded a producer that sends nothing more, in milliseconds. */
+  /**
+   * How long a log remembers how far it has recorded a producer that sends nothing more, in milliseconds. After that,
+   * it takes the producer's run for a new one.
+   */
   sourceMs: (90 * 86_400_000) as number,
   /** The most events and runs in one round of a recorder. */
   roundEvents: 8_192,
