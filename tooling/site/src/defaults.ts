@@ -51,7 +51,7 @@ const rowsByArea: Readonly<Record<string, readonly Row[]>> = {
     ["All signals of a job", size(queueLimits.signalBytes)],
     ["Signals that no wait has received", count(queueLimits.keptSignals)],
   ],
-  "Shared state": [
+  "The store": [
     ["Wait for the data nodes", time(store.requestTimeoutMs)],
     ["Wait of a write for them", time(store.requestTimeoutMs), "writeTimeoutMs"],
     ["Time for all attempts of a transaction", time(store.transactionTimeoutMs), "timeoutMs"],
