@@ -3,8 +3,8 @@ import { createNode, type Node } from "mosaik";
 
 /**
  * The names that the examples of a package, one of its folders, or a page may use without declaring them, each with a function that
- * creates its value. `context/jobs.ts` serves the docstrings of `@mosaik/store/jobs`, and `context/cron.page.ts` serves the
- * page `cron.md`. Every example gets a new node and new values.
+ * creates its value. `context/jobs.ts` serves the docstrings of `@mosaik/store/jobs`, and `context/jobs.page.ts` serves the
+ * page `jobs.md`. Every example gets a new node and new values.
  */
 export type Context = Record<string, (node: Node) => unknown>;
 

@@ -17,7 +17,7 @@ export function metricsByArea(): Readonly<Record<string, readonly Metric[]>> {
     Topics: Object.values(topicsMetrics),
     Functions: Object.values(functionMetrics),
     Groups: Object.values(groupsMetrics),
-    "Shared data": Object.values(keyspaceMetrics),
+    "The store": Object.values(keyspaceMetrics),
     "Event logs": [...Object.values(logMetrics), ...Object.values(viewMetrics)],
     Queues: Object.values(queueMetrics),
   };
