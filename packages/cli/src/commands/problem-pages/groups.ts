@@ -21,7 +21,7 @@ export const groupPages: ProblemPages = {
     severity: "error",
     titles: ["GROUP has not started"],
     text: [
-      "Fewer members are present than `founders` requires, so start the others. A single data node needs `--founders 1`. If the group's files were damaged or removed, start the nodes that have a copy, or restore a backup if there are none.",
+      "Fewer members are present than `founders` requires, so start the others. Pass `--founders 1` only if the network is meant to have a single data node. If the group's files were damaged or removed, start the nodes that have a copy, or restore a backup if there are none.",
     ],
   },
   "group.lost": {
@@ -35,7 +35,7 @@ export const groupPages: ProblemPages = {
     severity: "warning",
     titles: ["NODE is missing from GROUP"],
     text: [
-      "Start it again, or check its connection to the leader. If its replacement is catching up, wait for that. If a data node is gone for good, `mosaik data drain NODE` replaces it at once.",
+      "Start it again, or check its connection to the leader. If its replacement is catching up, wait for that. If a data node is gone for good, `mosaik data drain NODE` copies its spaces at once to other data nodes that have room.",
     ],
     see: ["Replace a machine"],
   },
@@ -99,7 +99,7 @@ export const groupPages: ProblemPages = {
     severity: "error",
     titles: ["GROUP has diverged", "The members of GROUP disagree"],
     text: [
-      "Their results or states differ, and no majority says which are right. **They keep serving.** Make the state machine deterministic, check the disks of the members, and choose the state to keep.",
+      "Their results or states differ, and no majority says which are right. **They keep serving.** Do not restart them yet, because a replay may compute yet another state. Make the state machine deterministic, check the disks of the members, and choose the state to keep.",
     ],
     see: ["Members disagree"],
   },

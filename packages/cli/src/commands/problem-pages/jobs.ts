@@ -116,7 +116,7 @@ export const jobPages: ProblemPages = {
     severity: "error",
     titles: ["A relay of the outbox TABLE cannot deliver"],
     text: [
-      "The table belongs to another network, or to other data under the same name, so the relay leaves its rows alone. Give each application its own table, or restore the table's data. To give the table and its rows to this network, run `mosaik outbox bind --table TABLE`.",
+      "The table belongs to another network, or to other data under the same name, so the relay leaves its rows alone. Give each application its own table, or restore a backup of the store to which the table belongs. To give the table and its rows to this network, run `mosaik outbox bind --table TABLE`.",
     ],
     see: ["PostgreSQL"],
   },
@@ -124,7 +124,7 @@ export const jobPages: ProblemPages = {
     severity: "error",
     titles: ["A relay of the outbox TABLE cannot deliver"],
     text: [
-      "The database is a copy. To use it, run `mosaik outbox bind --table TABLE --waiting-rows ACTION`, where the action is `run` or `discard`. The rows stay in the table until then.",
+      "The database is a copy, so its waiting rows may already have been delivered from the original. To use the copy, run `mosaik outbox bind --table TABLE --waiting-rows ACTION`, where the action is `run` or `discard`. The rows stay in the table until then.",
     ],
     see: ["PostgreSQL"],
   },

@@ -7,7 +7,7 @@ export const nodePages: ProblemPages = {
     titles: ["NODE disappeared"],
     text: [
       "It crashed, froze or was cut off, or it exited without `node.close()`. Start it again, or check its connection. If it is gone for good, run `mosaik peers dismiss NODE`. SIGTERM closes a node by default, and Ctrl-C does with `closeOnSignals: true`.",
-      "Programs without a `name` tag share one such problem, whose title names the programs and whose evidence names their runs. The problem ends when a node of that name runs again. For a node without a name, any process with the same tags counts, if it started after the crash.",
+      "The problem ends when a node of the same name runs again. For a node without a `name` tag, any process with the same tags counts, if it started after the crash. All such nodes share one problem, whose title names their programs and whose evidence names their runs.",
     ],
     see: ["Shut down"],
   },

@@ -11,7 +11,7 @@ export const storePages: ProblemPages = {
     ],
     text: [
       "The space exists or clients need it, but no data node that answers has a copy. Start the data nodes that held it, and check their seeds. If the space has never existed, start data nodes for it, or correct `space` in the application.",
-      "If all their disks are lost, run `mosaik data recreate SPACE`, and restore a backup. Start the founders without `--join-only` only if the network is new or every disk is lost.",
+      "Only if all their disks are lost for good, run `mosaik data recreate SPACE`, and restore a backup. **The space then starts without data, and an old disk that returns causes a split brain.** Start the founders without `--join-only` only if the network is new or every disk is lost.",
     ],
     see: ["Lost space", "Deploy on three machines"],
   },
@@ -26,7 +26,7 @@ export const storePages: ProblemPages = {
     severity: "error",
     titles: ["The key space is full", "The space SPACE is full"],
     text: [
-      "Writes that grow the data fail with `QUOTA_EXCEEDED`. If the results of jobs have used up the reserve, no job starts either.",
+      "Writes that grow the data fail with `QUOTA_EXCEEDED`, while reads, deletes and other writes keep working. Existing jobs keep starting until their results have used up the reserve above the quota.",
       "**First start or replace any data node that is down**, because a restart of another one can cost the majority. Then restart the data nodes one by one with a higher `--quota` or `quotaBytes`, or delete data. `mosaik collections ls` shows the largest collections.",
     ],
     see: ["When a space is full"],

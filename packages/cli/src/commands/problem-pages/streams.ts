@@ -6,7 +6,7 @@ export const streamPages: ProblemPages = {
     severity: "error",
     titles: ["STREAM has no producer"],
     text: [
-      "Consumers wait for it, so start a node that produces it. It is only a warning if no producer has disappeared, because some streams are produced rarely.",
+      "Consumers wait for it, so start a node that produces it. It is an error if a producer has disappeared. Otherwise it is a warning, because some streams are produced rarely.",
     ],
   },
   "stream.refused": {
