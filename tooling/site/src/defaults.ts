@@ -55,7 +55,7 @@ const rowsByArea: Readonly<Record<string, readonly Row[]>> = {
     ["Wait for the data nodes", time(store.requestTimeoutMs)],
     ["Wait of a write for them", time(store.requestTimeoutMs), "writeTimeoutMs"],
     ["Time for all attempts of a transaction", time(store.transactionTimeoutMs), "timeoutMs"],
-    ["One write or transaction, with its keys", size(store.writeBytesMax)],
+    ["One write or transaction, with all its keys and values", size(store.writeBytesMax)],
     ["Reads of one attempt of a transaction", size(store.transactionReadBytesMax)],
     ["Pending writes of a node, before `OVERLOADED`", size(store.pendingBytesMax)],
     ["Characters in the name of a collection", count(store.collectionNameMax)],
@@ -130,7 +130,7 @@ const rowsByArea: Readonly<Record<string, readonly Row[]>> = {
     ],
     ["Handlers that may die or fall silent with one call", count(functions.casualtiesMax)],
     ["Longest wait of an idempotent call after a lost connection", time(functions.repeatPauseMs)],
-    ["Time after which a running stream is a success", time(functions.streamSuccessMs)],
+    ["Time after which a streaming call counts as a success", time(functions.streamSuccessMs)],
   ],
   Streams: [
     ["An item", size(streams.itemBytesMax)],

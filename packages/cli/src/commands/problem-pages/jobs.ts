@@ -83,7 +83,7 @@ export const jobPages: ProblemPages = {
       "The consumer group NAME of LOG has a worker that takes no jobs",
     ],
     text: [
-      "1,000 of its handlers hold locks while their steps wait for another attempt. Fix what those steps call, or start more workers.",
+      "The worker keeps a handler in memory if it holds a lock while one of its steps waits for a retry, and it has reached its limit of 1,000 such handlers. Fix what those steps call, or start more workers.",
     ],
   },
   "thread.failed": {
