@@ -91,7 +91,7 @@ export const groupPages: ProblemPages = {
     severity: "error",
     titles: ["GROUP has split in two (split brain)"],
     text: [
-      "**Each part accepts writes that the other never gets.** Choose the part to keep with `mosaik groups keep GROUP`. Then give all members the same `founders`, which must be more than half of all nodes that may take part.",
+      "**Each part accepts writes that the other never gets.** Choose the part to keep with `mosaik groups keep GROUP INSTANCE`. Then give all members the same `founders`, which must be more than half of all nodes that may take part.",
     ],
     see: ["Split brain"],
   },
@@ -115,7 +115,7 @@ export const groupPages: ProblemPages = {
     severity: "error",
     titles: ["NODE has met a member of GROUP with another kind of storage"],
     text: [
-      'A member with a disk never joins a group in memory. To move the group to disks, stop its writers, run `mosaik groups backup GROUP`, stop all members in memory, and run `mosaik groups restore GROUP`. If the state may be lost, pass `storage: "memory"` on all members instead.',
+      'A member with a disk never joins a group in memory. To move the group to disks, stop its writers, run `mosaik groups backup GROUP FILE`, stop all members in memory, and run `mosaik groups restore GROUP FILE`. If the state may be lost, pass `storage: "memory"` on all members instead.',
     ],
   },
   "group.state-unsupported": {
