@@ -25,7 +25,7 @@ Options:
   --megabytes N     The amount of data in the cases copy and catch-up of size.
   --json            Print one JSON object per case instead of tables.
   --profile FOLDER  Write a CPU profile of each process to this folder.
-  --page            Run the cases of the report, those of the README three times.
+  --page            Run the cases of the report, those of Compare three times.
                     Replace the figures in bench/results, and update the report, the
                     comparison and the README. With --case, measure only these cases
                     again, on the same day, commit and machine.

@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { help } from "./help.ts";
-import { readmeCases } from "./report/comparison.ts";
+import { comparedCases } from "./report/comparison.ts";
 import { writePages } from "./report/pages.ts";
 import { newResults, resumeResults, withVersion, writeResults } from "./report/results.ts";
 import { caseSection } from "./report/tables.ts";
@@ -9,7 +9,7 @@ import type { Figures } from "./run-cases.ts";
 import { selectNamed } from "./select.ts";
 import { type Subject, subjects } from "./subjects.ts";
 
-/** How often `--page` runs the cases of the README's table at least. One run can be off by tens of percent. */
+/** How often `--page` runs the cases of docs/compare.md at least. One run can be off by tens of percent. */
 const headlineRuns = 3;
 
 type Flags = ReturnType<typeof parseArguments>["values"];
@@ -100,7 +100,7 @@ async function runBenchmark(name: string, flags: Flags): Promise<boolean> {
   const met = (program: string): void => void servers.add(program);
 
   const options = { quick, rounds, sides, profile, baseline, megabytes, met };
-  const headlines = page ? readmeCases(name) : [];
+  const headlines = page ? comparedCases(name) : [];
   const found: Record<string, (Figures | null)[]> = {};
   let hasPassed = true;
   for (let run = 0; run < Math.max(runs, headlineRuns); run++) {

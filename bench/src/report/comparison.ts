@@ -291,9 +291,9 @@ function withFurtherSides(row: Row): Row[] {
   return [row, ...further.filter((one) => ratiosOf(one).length > 0)];
 }
 
-/** The cases of a benchmark that the README shows. */
-export function readmeCases(subject: string): string[] {
-  return readmeRows.filter((row) => row.subject === subject).map((row) => row.case);
+/** The cases of a benchmark that docs/compare.md shows. The README has some of them. */
+export function comparedCases(subject: string): string[] {
+  return [...rows, ...latencyRows].filter((row) => row.subject === subject).map((row) => row.case);
 }
 
 /**
