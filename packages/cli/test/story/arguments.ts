@@ -119,7 +119,7 @@ export const usesByKind: Readonly<Record<Thing["kind"], Readonly<Record<string, 
 export const otherArguments: readonly string[] = [
   ...["tickets issue --sub", "tickets verify --key", "tickets verify --peer"],
   ...["queues add --id", "queues signal --id", "event-logs append --id"],
-  ...["event-logs seek group", "event-logs delete-group group"],
+  ...["event-logs seek group", "event-logs delete-group group", "explain id"],
 ];
 
 /** The arguments and options in the tree of commands that seem to take a node, a stream, a group or a step. */
