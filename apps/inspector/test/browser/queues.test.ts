@@ -73,7 +73,7 @@ describe("the overview of a shop", () => {
     await page.getByRole("region", { name: "Value" }).getByText("-500").waitFor();
     await shop.tell("fix ledger");
     await act(page, "Retry job");
-    await page.getByText("The queue has no such job").waitFor();
+    await page.getByText("The event was handled").waitFor();
   });
 });
 

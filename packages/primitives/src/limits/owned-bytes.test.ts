@@ -15,7 +15,7 @@ test("nothing is freed through another view, a part of a slab, or bytes that we 
     own.subarray(),
     allocateBytes(10),
     new Uint8Array(100_000),
-    ...(globalThis.Buffer ? [Buffer.alloc(100_000)] : []), // browsers have none
+    globalThis.Buffer?.alloc(100_000) ?? new Uint8Array(100_000), // browsers have no Buffer
   ];
   for (const other of [...others, own.buffer, "text", undefined]) freeBytes(other);
   expect(others.map(({ length }) => length)).toEqual([100_000, 10, 100_000, 100_000]);
