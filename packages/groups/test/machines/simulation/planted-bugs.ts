@@ -136,7 +136,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     ],
     violation: /latest answer/,
     needs: ({ deploys }) => deploys === "correct",
-    seed: 4,
+    seed: 34,
   },
   {
     name: "empty-first-read",
