@@ -7,4 +7,5 @@ const entries = {
   tdx: "src/tickets/tdx.ts",
 };
 
-export default library(entries, [[entries.index, entries.internal]]);
+// tsup leaves out only the peers that have a range, and `pkijs` has none (see tooling/release/README.md).
+export default { ...library(entries, [[entries.index, entries.internal]]), external: ["pkijs"] };

@@ -102,8 +102,9 @@ function leaves(module: SourceModule, specifier: string, folder: string): boolea
 }
 
 function isListed(
-  { dependencies, peerDependencies }: PackageFolder["manifest"],
+  { dependencies, peerDependencies, peerDependenciesMeta }: PackageFolder["manifest"],
   name: string,
 ): boolean {
-  return isBuiltIn(name) || Object.hasOwn({ ...dependencies, ...peerDependencies }, name);
+  const listed = { ...dependencies, ...peerDependencies, ...peerDependenciesMeta };
+  return isBuiltIn(name) || Object.hasOwn(listed, name);
 }
