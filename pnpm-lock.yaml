@@ -724,6 +724,9 @@ importers:
       '@mosaik/transport':
         specifier: workspace:*
         version: link:../transport
+      pkijs:
+        specifier: ^4.0.1
+        version: 4.0.1(asn1js@4.1.0)
     devDependencies:
       '@libp2p/webrtc':
         specifier: 8.0.6
@@ -767,9 +770,6 @@ importers:
       '@types/ws':
         specifier: 8.18.2
         version: 8.18.2
-      asn1js:
-        specifier: 4.0.0
-        version: 4.0.0
       bittorrent-dht:
         specifier: 11.0.12
         version: 11.0.12(supports-color@10.2.2)
@@ -788,9 +788,6 @@ importers:
       pino:
         specifier: 10.4.0
         version: 10.4.0
-      pkijs:
-        specifier: 4.0.1
-        version: 4.0.1(asn1js@4.0.0)
       signal-exit:
         specifier: 4.1.0
         version: 4.1.0
@@ -10388,6 +10385,13 @@ snapshots:
       '@noble/hashes': 2.4.0
       '@peculiar/utils': 4.1.1
       asn1js: 4.0.0
+      bytestreamjs: 3.0.0
+
+  pkijs@4.0.1(asn1js@4.1.0):
+    dependencies:
+      '@noble/hashes': 2.4.0
+      '@peculiar/utils': 4.1.1
+      asn1js: 4.1.0
       bytestreamjs: 3.0.0
 
   playwright-core@1.65.1: {}

@@ -8,4 +8,4 @@ const entries = {
 };
 
 // tsup leaves out only the peers that have a range, and `pkijs` has none (see tooling/release/README.md).
-export default { ...library(entries, [[entries.index, entries.internal]]), external: ["pkijs"] };
+export default library(entries, [[entries.index, entries.internal]], ["pkijs"]);

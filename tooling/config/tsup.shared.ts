@@ -198,9 +198,14 @@ function applyEdits(code: string, edits: readonly Edit[]): string {
  * The build of a platform-neutral package: one module and one declaration file per entry point. It is never
  * minified, because Node.js prints the line of source and the name of the class with an uncaught error.
  */
-export function library(entry: Entries, together?: readonly (readonly string[])[]): Options {
+export function library(
+  entry: Entries,
+  together?: readonly (readonly string[])[],
+  external: string[] = [],
+): Options {
   return {
     entry,
+    external,
     format: ["esm"],
     target: "es2024",
     platform: "neutral",
