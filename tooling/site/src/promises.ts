@@ -33,9 +33,13 @@ export function promiseSections(): string {
   );
 }
 
-/** In a table the whole row is the promise. Elsewhere it is the text since the previous marks of its paragraph. */
+/** The text up to the end of the next sentence that has a mark. A mark may stand within that sentence, or after it. */
+const markedSentences =
+  /.*?<!--test:.*?(?:(?<=[.!?](?:\*\*)?(?: ?<!--test:\S+-->)*)(?= (?!<!--))|$)/g;
+
+/** In a table the whole row is the promise. Elsewhere it is the text since the previous promise of its paragraph. */
 function promisesIn(line: string): { statement: string; tests: string[] }[] {
-  const parts = line.startsWith("|") ? [line] : line.split(/(?<=-->\.?)(?!\.| ?<!--)/);
+  const parts = line.startsWith("|") ? [line] : (line.match(markedSentences) ?? []);
   return parts.flatMap((part) => {
     const tests = [...part.matchAll(testMark)].map(([, test = ""]) => test);
     const cells = part.replace(testMark, "").split(/(?<!\\)\|/);
