@@ -337,7 +337,7 @@ async function load(): Promise<[typeof import("@phala/dcap-qvl"), typeof import(
     ];
   } catch (cause) {
     const message =
-      "verifying TDX quotes needs packages that are not installed: npm install @phala/dcap-qvl pkijs asn1js";
+      "verifying TDX quotes needs packages that are not installed: npm install @phala/dcap-qvl pkijs@4 asn1js@4";
     throw new TypeError(message, { cause });
   }
   // Some package managers only warn of an older peer, and version 0.3 would accept an outdated TDX module. The package
