@@ -77,8 +77,12 @@ const streamUses: Readonly<Record<string, Use>> = {
     '[{"kind":"connected"',
   ],
   "streams show name": ({ text }) => [`streams show ${text}`, db1],
-  "streams sub name": ({ text, name }) => [`streams sub ${text} --limit 1 -o value`, `on ${name}`],
-  "streams pub name": ({ text, name }) => [`streams pub ${text} "hello" --json`, name],
+  // Attempts run side by side, so one's subscriber may first get what another publishes. Every item names its stream.
+  "streams sub name": ({ text, name }) => [`streams sub ${text} --limit 1 -o value`, `@${name}`],
+  "streams pub name": ({ text, name }) => [
+    `streams pub ${text} "hello@${name}" --json`,
+    `"${name}"`,
+  ],
 };
 
 const groupUses: Readonly<Record<string, Use>> = {

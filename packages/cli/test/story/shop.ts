@@ -83,7 +83,7 @@ export async function startProgram({ name, seeds, port = 0, storage }: ShopInit)
   const producers = streams.map((stream) => node.streams.produce(stream));
   const sending = setInterval(() => {
     for (const [at, producer] of producers.entries())
-      producer.trySend(`${node.peer} on ${streamNames[at]}`);
+      producer.trySend(`${node.peer}@${streamNames[at]}`);
   }, 1_000);
   if (storage !== undefined) {
     const key = parseGroupKey(storage.groupKey);
