@@ -49,7 +49,7 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
   },
   DATA_LOST: {
     meaning:
-      "The data nodes no longer hold the key space that this node used before. This is data loss.",
+      "The data nodes no longer hold the space that this node used before. This is data loss.",
     hint: "bring the previous data nodes back, or restore a backup: mosaik data restore FILE",
   },
   EVENTS_MISSED: {
@@ -87,7 +87,7 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
   },
   QUOTA_EXCEEDED: {
     meaning:
-      "The key space or a ticket has reached its quota, or a collection its limit, so nothing was written.",
+      "A space or a ticket has reached its quota, or a collection its limit, so nothing was written.",
     hint: "delete data from the large collections (see mosaik collections ls), or run mosaik doctor, which says whether to start a data node or to raise --quota",
   },
   TOO_LARGE: {
@@ -194,7 +194,7 @@ const hintsByDetail: Readonly<Partial<Record<ErrorDetail, string>>> = {
   "diagnostics-key":
     "add --read-key-file or --authority-key, or run the command as the node's user on its machine",
   "diagnostics-grant":
-    "add --authority-key, or --key-file and a --ticket-file with that grant; if the nodes have no authority, first restart them with --authority; if they have no key at all, their own user can change shared data from their machine",
+    "add --authority-key, or --key-file and a --ticket-file with that grant; if the nodes have no authority, first restart them with --authority; if they have no key at all, their own user can change the store from their machine",
   "different-network": "check --network: the names must match exactly",
   "wrong-secret": "use the secret of the network: --secret-file",
   revocation: "use the key whose peer id is among the `authorities` of the nodes",

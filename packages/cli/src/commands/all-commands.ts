@@ -77,7 +77,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
       .addOption(
         new Option(
           "--data <where>",
-          "where to store the shared data (default: disk with --dir, otherwise none)",
+          "where to keep the store (default: disk with --dir, otherwise none)",
         ).choices(["disk", "memory", "none"] as const),
       )
       .option(
@@ -91,7 +91,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
       )
       .option(
         "--space <names>",
-        "the key spaces that this data node may hold, with commas between them; give all machines the same list (default: default)",
+        "the spaces that this data node may hold, with commas between them; give all machines the same list (default: default)",
         parseSpaces,
       )
       .option(
@@ -196,10 +196,10 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .option("--class <name>", "ticket class that access rules check, such as join")
         .option(
           "--grant <grant>",
-          "permission for shared data, such as add:queue:emails or append:log:orders; repeatable",
+          "permission in the store, such as add:queue:emails or append:log:orders; repeatable",
           collect,
         )
-        .option("--quota <size>", "how much shared data the peer may store, such as 50M", parseSize)
+        .option("--quota <size>", "how much data the peer may store, such as 50M", parseSize)
         .option(
           "--rate <count>",
           "reads, and writes, that the peer may make per second",
@@ -452,7 +452,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .action(run(async () => (await import("./groups/recover.ts")).restoreGroup)),
     ]),
 
-    area("data", "inspect, back up and restore the shared data", [
+    area("data", "inspect, back up and restore the store", [
       command("status", listing, "list the data nodes and show how many failures they tolerate")
         .option("--check", "exit with 7 if the data nodes have a problem")
         .addOption(spacesOption())
@@ -489,12 +489,12 @@ export function createCommands(environment: Environment): AnyCommand[] {
         )
         .option("--force", "pass the lease on before its holder has been told")
         .addHelpText("after", examples("mosaik data end-lease deploy"))
-        .option("--space <name>", "the key space of the lock, if several have one with this name")
+        .option("--space <name>", "the space of the lock, if several have one with this name")
         .action(run(async () => (await import("./data/end-lease.ts")).endChosenLeases)),
       command("schedules", listing, "list the schedules with their last and next runs")
         .addOption(spacesOption())
         .action(run(async () => (await import("./data/coordination.ts")).printSchedules)),
-      command("move", acting, "move collections, queues, event logs and locks to another key space")
+      command("move", acting, "move collections, queues, event logs and locks to another space")
         .argument("[name...]", "collections, queues and event logs to move together")
         .option("--to <space>", "the space to move them to")
         .addOption(
@@ -536,7 +536,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .addHelpText("after", examples("mosaik data backup shop-2026-01-31.backup"))
         .addOption(spacesOption())
         .action(run(async () => (await import("./data/backup.ts")).backUp)),
-      command("restore", acting, "replace all shared data with a backup")
+      command("restore", acting, "replace all data of the store with a backup")
         .argument("<file>", "file created by data backup")
         .option("--save <file>", "file to save the current data to (default: <file>.before)")
         .addOption(spacesOption())
@@ -548,18 +548,14 @@ export function createCommands(environment: Environment): AnyCommand[] {
         acting,
         "continue after a majority was permanently lost, or has halted before an entry of the log",
       )
-        .option("--space <name>", "the key space to recover, if several need it")
+        .option("--space <name>", "the space to recover, if several need it")
         .action(run(async () => (await import("./data/restore.ts")).recover)),
-      command(
-        "recreate",
-        acting,
-        "start a key space again without data, after all copies were lost",
-      )
-        .argument("<space>", "name of the lost or retired key space, such as default")
+      command("recreate", acting, "start a space again without data, after all copies were lost")
+        .argument("<space>", "name of the lost or retired space, such as default")
         .addHelpText("after", examples("mosaik data recreate default"))
         .action(run(async () => (await import("./data/recreate.ts")).recreate)),
-      command("retire", acting, "end a key space that is no longer needed")
-        .argument("<space>", "name of the key space")
+      command("retire", acting, "end a space that is no longer needed")
+        .argument("<space>", "name of the space")
         .option("--force", "retire it even if it has data, or does not answer")
         .addHelpText("after", examples("mosaik data retire events"))
         .action(run(async () => (await import("./data/retire.ts")).retire)),
@@ -642,7 +638,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .action(run(async () => (await import("./collections/configure.ts")).configureCollection)),
       command("drop", acting, "delete a collection, a queue or an event log and everything in it")
         .argument("<name>", collectionText)
-        .option("--space <name>", "the key space to drop it from, if several have it")
+        .option("--space <name>", "the space to drop it from, if several have it")
         .action(run(async () => (await import("./collections/edit.ts")).dropWholeCollection)),
     ]),
 
@@ -829,7 +825,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
           "mosaik lock migration --wait 0 -- ./migrate.sh",
         ),
       )
-      .option("--space <name>", "the key space of the lock (default: default)")
+      .option("--space <name>", "the space of the lock (default: default)")
       .action(run(async () => (await import("./data/lock.ts")).runLocked)),
 
     command(
@@ -984,7 +980,7 @@ function jobKeyOption(description: string) {
 }
 
 function spacesOption() {
-  const text = "only this key space, or these with commas between them (default: all)";
+  const text = "only this space, or these with commas between them (default: all)";
   return new Option("--space <names>", text).argParser(parseSpaces);
 }
 

@@ -54,7 +54,7 @@ spec:
           env:
             - { name: MOSAIK_NETWORK, value: backend }
             - { name: MOSAIK_SEED, value: "data:4180" } # the headless service, which lists all pods
-            # Only these pods may start the key space, so new pods never start a second one.
+            # Only these pods may start the store, so new pods never start a second one.
             - { name: MOSAIK_FOUNDERS, value: "name=data-0,name=data-1,name=data-2" }
             - { name: MOSAIK_HEALTH, value: "0.0.0.0:8080" }
             - { name: MOSAIK_METRICS, value: "0.0.0.0:9464" }

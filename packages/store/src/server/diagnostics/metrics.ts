@@ -17,10 +17,10 @@ const scheduleTime = (run: "last" | "next") =>
  * `groupsMetrics`.
  */
 export const keyspaceMetrics = {
-  collections: gauge("collections", "collections", "Collections and queues in the key space."),
+  collections: gauge("collections", "collections", "Collections and queues in the space."),
   entries: gauge("entries", "entries", "Stored entries, including indexes, locks and schedules."),
-  bytes: gauge("bytes", "bytes", "Size of all keys and values in the key space."),
-  quota: gauge("quota_bytes", "bytes", "The quota of the key space."),
+  bytes: gauge("bytes", "bytes", "Size of all keys and values in the space."),
+  quota: gauge("quota_bytes", "bytes", "The quota of the space."),
   quotaUsed: gauge(
     "quota_used_bytes",
     "bytes",
