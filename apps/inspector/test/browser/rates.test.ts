@@ -116,6 +116,7 @@ it("a steady flow that two nodes share has its rate on every screen, and can be 
   await page.setViewportSize({ width: 1_360, height: 900 });
 
   const before = await ask("call");
+  const firstChangeAt = Date.now() + 12_000;
   /**
    * Expects that some figures stay at the rate that the programs count. A machine that stalls does change the rate for
    * a moment, so the time begins anew then. Rates with spans of their own go wrong when the caller changes handlers.
@@ -144,10 +145,18 @@ it("a steady flow that two nodes share has its rate on every screen, and can be 
     .locator("dd")
     .first();
   for (const verb of ["calls", "serves"]) await arrow(verb).waitFor();
-  await expectSteady(16_000, async () => [
-    ...(await graph.locator(".rate").allTextContents()),
-    await figure.textContent(),
-  ]);
+  const rateOf = async (verb: string) =>
+    Number.parseFloat((await arrow(verb).allTextContents()).join());
+  // A wrong sum becomes steady too, once the page knows both handlers. So from the first change of handler on, it must
+  // also agree with the caller's figure, which a stall changes alike.
+  const gaps: number[] = [];
+  await expectSteady(16_000, async () => {
+    const rates = await graph.locator(".rate").allTextContents();
+    const [calls, serves] = await Promise.all([rateOf("calls"), rateOf("serves")]);
+    if (Date.now() > firstChangeAt) gaps.push(Math.abs(calls - serves));
+    return [...rates, await figure.textContent()];
+  });
+  expect(gaps.filter((gap) => gap > 3)).toEqual([]);
   await go("Streams");
   await expectSteady(1_000, async () => [
     await page

@@ -47,7 +47,15 @@ function startCalls(): void {
       return number;
     });
   }
-  fiveTimesASecond((count) => sensor.functions.call(Price, count).catch(() => {}));
+  // A caller stays with one handler for seconds, but for how many is chance. This one changes every 12 seconds.
+  // Much shorter turns would even out, and hide a wrong sum.
+  fiveTimesASecond((count) => {
+    const handler = converters[Math.floor(count / 60) % 2]?.peer;
+    const called = isThrowing
+      ? sensor.functions.call(Price, count)
+      : sensor.functions.call(Price, count, { peers: ({ peer }) => peer === handler });
+    called.catch(() => {});
+  });
 }
 
 process.stdout.write(`${JSON.stringify({ seeds: sensor.addresses })}\n`);
