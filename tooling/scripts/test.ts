@@ -1,20 +1,21 @@
 // Runs one tier of tests. README.md in this folder says which test belongs to which tier.
 //
 //   pnpm test               the unit tests that are not tagged "slow", and the smoke tests
-//   pnpm check              lint, types, unused exports and dependencies, the rules of tooling/tidy, and layouts
+//   pnpm check              lint, types, unused exports and dependencies, the rules of tooling/tidy, and the reports
 //   pnpm test:slow          the unit tests that are tagged "slow"
 //   pnpm test:integration   the tests with processes, sockets, packed packages and browsers
 //   pnpm test:nightly       the upgrade, and the checks by outside validators
 //   pnpm test FILTER…       the matching tests of any tier, without a browser; arguments go to vitest
 //
 // Tests print their progress while they run. A step that passes then prints one line, and a step that
-// fails prints all of its output. The last line is always `N passed, N failed, N skipped`.
+// fails prints all of its output. If `CI` is set, the thirty slowest files follow. The last line is always
+// `N passed, N failed, N skipped`.
 import { spawn } from "node:child_process";
 import { availableParallelism } from "node:os";
 import { delimiter, join } from "node:path";
 import { createInterface } from "node:readline";
 import { enableBrowserTests, findChromium } from "./browser/chromium.ts";
-import { progressLine } from "./count-reporter.ts";
+import { durationLine, progressLine, slowest } from "./count-reporter.ts";
 import { nodePath, tools } from "./tools.ts";
 
 interface Step {
@@ -79,7 +80,10 @@ const layouts: Step = {
   nodeOptions: ["--conditions=mosaik-source"],
   args: ["--check"],
 };
-const checks = [lint, typecheck, unused, tidy, layouts];
+const api: Step = { name: "api", program: "tooling/release/api/main.ts", args: ["--check"] };
+const checksOfSources = [lint, typecheck, unused, tidy, layouts];
+const checksOfBuild = [api];
+const checks = [...checksOfSources, ...checksOfBuild];
 
 const bundle: Step = {
   name: "bundle",
@@ -106,7 +110,8 @@ function stagesOf(args: readonly string[]): readonly (readonly Step[])[] {
         ],
       ];
     case "--check":
-      return [checks];
+      // A build writes temporary files beside the sources, which the checks of the sources must not see.
+      return [checksOfSources, [build], checksOfBuild];
     case "--slow":
       return [
         [bundle],
@@ -128,6 +133,9 @@ function stagesOf(args: readonly string[]): readonly (readonly Step[])[] {
 }
 
 const stages = stagesOf(process.argv.slice(2));
+
+/** The lines with the durations of the slowest files, from all steps. */
+const durations: string[] = [];
 
 /** Runs a step, prints its progress, and collects the rest of its output. */
 function run({ name, program, nodeOptions = [], args }: Step): Promise<Outcome> {
@@ -152,6 +160,7 @@ function run({ name, program, nodeOptions = [], args }: Step): Promise<Outcome> 
     const [, passed, failed, skipped] =
       /^(\d+) passed, (\d+) failed, (\d+) skipped$/.exec(line) ?? [];
     if (progressLine.test(line)) print(`       ${name}: ${line}`);
+    else if (durationLine.test(line)) durations.push(line);
     else if (passed === undefined) output.push(line);
     else counts = { passed: Number(passed), failed: Number(failed), skipped: Number(skipped) };
   });
@@ -168,8 +177,8 @@ const print = (line: string): void => void process.stdout.write(`${line}\n`);
 const formatCounts = ({ passed, failed, skipped }: Counts): string =>
   `${passed} passed, ${failed} failed, ${skipped} skipped`;
 
-/** Runs a step and prints its result. */
-async function report(step: Step): Promise<void> {
+/** Runs a step, prints its result, and returns whether it has passed. */
+async function report(step: Step): Promise<boolean> {
   const begin = performance.now();
   const { passed, counts, output } = await run(step);
   const seconds = ((performance.now() - begin) / 1000).toFixed(0);
@@ -182,12 +191,14 @@ async function report(step: Step): Promise<void> {
   total.failed += Math.max(passed ? 0 : 1, counts?.failed ?? 0);
   total.skipped += counts?.skipped ?? 0;
   if (!passed) process.exitCode = 1;
+  return passed;
 }
 
 for (const steps of stages) {
   print(`Running: ${steps.map((step) => step.name).join(", ")}`);
-  await Promise.all(steps.map(report));
-  // The tests cannot run without the bundle. Other stages do not depend on each other.
-  if (process.exitCode === 1 && steps.includes(bundle)) break;
+  const passed = await Promise.all(steps.map(report));
+  // Later stages need the bundle and the build. Otherwise, stages do not depend on each other.
+  if (passed.includes(false) && (steps.includes(bundle) || steps.includes(build))) break;
 }
+if (durations.length > 0) print(["The slowest files:", ...slowest(durations)].join("\n"));
 print(formatCounts(total));

@@ -1,22 +1,13 @@
-// Our own code is checked against the sources. These tests read the built declarations, which lack what is internal.
+// Our own code is checked against the sources. This test reads the built declarations, which lack what is internal.
 import { globSync } from "node:fs";
-import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { tools } from "../../scripts/tools.ts";
 import { run } from "../src/run.ts";
 import { root } from "../src/workspace.ts";
 import { entryPoints } from "./entry-points.ts";
-import { apiReports } from "./reports.ts";
 
 const timeout = 300_000;
-
-test("the reports show the public API and `/internal` as they are", { timeout }, async () => {
-  for (const [file, text] of await apiReports()) {
-    const advice = "The API has changed. Run `pnpm api`, and commit the reports";
-    expect.soft(text, advice).toBe(await readFile(file, "utf8"));
-  }
-});
 
 test("the declarations compile, hide the wiring, and have all that the examples use", {
   timeout,
