@@ -56,7 +56,7 @@ export class Application {
     await this.#sim.expect(`${this.#space} takes writes`, () => this.#confirmedCallAt > since);
   }
 
-  /** Stores this many more bytes without a pause, and deletes them again. */
+  /** Stores this many more bytes at a megabyte a second, and deletes them again. */
   async swell(bytes: number): Promise<void> {
     const space = this.#space;
     const bulk = await this.#process.node.open(
@@ -66,6 +66,8 @@ export class Application {
     for (let stored = 0; stored < bytes; stored += value.length) {
       const calledAt = this.#sim.now;
       await bulk.set(`${stored}`, value).catch((error: unknown) => this.#failed(error, calledAt));
+      // A space that fills faster than its share of the quota is raised may refuse a write.
+      await sleep(this.#process.clock, 100);
     }
     await bulk.clear();
   }
