@@ -427,6 +427,22 @@ test("node.outside() keeps the application's context, and refuses what is no fun
   expect(() => node.outside(Promise.resolve())).toThrow(/outside\(\) must be a function/);
 });
 
+test.each(kinds.slice(0, 3))("a handler of %s is still one in node.outside()", async (_, kind) => {
+  await using started = await start();
+  const { cluster, node, other, lines } = started;
+  let hasReturned = false;
+  const worker = await kind.open(node, async () => {
+    // Any other caller would wait for this handler.
+    await node.outside(() => worker.close());
+    hasReturned = true;
+  });
+  const feed = await kind.feed(other);
+  await cluster.advance(1_000);
+  feed();
+  await cluster.advance(1_000);
+  expect({ hasReturned, lines }).toEqual({ hasReturned: true, lines: [] });
+});
+
 test.each(kinds)("a handler of %s can hand over while its leader waits for it", async (_, kind) => {
   await using world = await start();
   const { cluster, node, other } = world;

@@ -26,14 +26,6 @@ let create = <Value>(): AsyncVariable<Value> => {
 /**
  * Creates a variable that follows asynchronous calls. It is an `AsyncLocalStorage` once `@mosaik/primitives/system` is
  * loaded, so create it when it is first needed. In browsers, its value lasts only until the function first awaits.
- *
- * @example
- * ```ts
- * import { createAsyncVariable } from "@mosaik/primitives/internal";
- *
- * const tenant = createAsyncVariable<string>();
- * console.log(tenant.run("red", () => tenant.getStore())); // red
- * ```
  */
 export function createAsyncVariable<Value>(): AsyncVariable<Value> {
   return create();

@@ -1,12 +1,18 @@
 import { type AsyncVariable, createAsyncVariable } from "./async-variable.ts";
 
-/** The variables of the scopes that have been entered at least once. */
+/** The variables that {@link outside} clears. A scope adds its own when it is first entered. */
 const variables: AsyncVariable<unknown>[] = [];
 
-/** Something that the application's code runs inside of, such as a leadership, and that {@link outside} leaves. */
+/** Something that the application's code runs inside of, such as a leadership or the handler of a job. */
 export class AmbientScope<Value> {
   /** It is created when it is first needed, because in Node 22 such a variable slows down every promise. */
   #variable: AsyncVariable<Value> | undefined;
+  readonly #survivesOutside: boolean;
+
+  /** @param options - {@link outside} leaves the scope, unless `survivesOutside` is true. */
+  constructor(options?: { readonly survivesOutside: boolean }) {
+    this.#survivesOutside = options?.survivesOutside ?? false;
+  }
 
   /** The value that the calling code runs with, if there is one. */
   get current(): Value | undefined {
@@ -17,15 +23,15 @@ export class AmbientScope<Value> {
   run<Result>(value: Value, run: () => Result): Result {
     if (this.#variable === undefined) {
       this.#variable = createAsyncVariable();
-      variables.push(this.#variable);
+      if (!this.#survivesOutside) variables.push(this.#variable);
     }
     return this.#variable.run(value, run);
   }
 }
 
 /**
- * Calls a function outside every {@link AmbientScope}, and returns what it returns. Unlike `detached`, it keeps the
- * application's own `AsyncLocalStorage` values and the current span.
+ * Calls a function outside every {@link AmbientScope} that does not survive it, and returns what it returns. Unlike
+ * `detached`, it keeps the application's own `AsyncLocalStorage` values and the current span.
  *
  * @example
  * ```ts

@@ -1,6 +1,5 @@
 import {
-  type AsyncVariable,
-  createAsyncVariable,
+  AmbientScope,
   currentLeadership,
   type LeaderScope,
   type OwnedWork,
@@ -50,12 +49,11 @@ export interface RunCaller {
   readonly step?: string;
 }
 
-/** It is created when it is first needed, because in Node 22 such a variable slows down every promise. */
-let callers: AsyncVariable<RunCaller> | undefined;
+/** Code in `node.outside()` is still a part of its handler, so it must not wait for its own worker to close. */
+const callers = /* @__PURE__ */ new AmbientScope<RunCaller>({ survivesOutside: true });
 
 /** Calls a handler or the function of a step. */
 export function callAs<Result>(caller: RunCaller, run: () => Result): Result {
-  callers ??= createAsyncVariable();
   const { scope, step } = caller;
   const { owned } = scope;
   if (owned === undefined) return callers.run(caller, run);
@@ -69,5 +67,5 @@ export function callAs<Result>(caller: RunCaller, run: () => Result): Result {
 
 /** Who has led to the running code; `undefined` outside jobs. */
 export function currentCaller(): RunCaller | undefined {
-  return callers?.getStore();
+  return callers.current;
 }

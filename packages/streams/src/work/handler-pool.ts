@@ -1,7 +1,6 @@
 import { isMosaikError, type Span, type SpanDescription, type Timer } from "@mosaik/primitives";
 import {
-  type AsyncVariable,
-  createAsyncVariable,
+  AmbientScope,
   detached,
   inSpan,
   invariant,
@@ -40,13 +39,8 @@ interface Thrown {
   readonly error: unknown;
 }
 
-/** The attempt whose handler has led to the running code. It is created late, because in Node 22 it slows down every promise. */
-let callers: AsyncVariable<HandlerRun> | undefined;
-
-function callAs(run: HandlerRun, handle: () => unknown): unknown {
-  callers ??= createAsyncVariable();
-  return callers.run(run, handle);
-}
+/** The attempt whose handler has led to the running code. A closing worker also waits for its `node.outside()`. */
+const callers = /* @__PURE__ */ new AmbientScope<HandlerRun>({ survivesOutside: true });
 
 /**
  * Runs the handler of a group member on the items that producers assign to it. To keep each key
@@ -118,7 +112,7 @@ export class HandlerPool<Item> implements MemberListener {
 
   /** Whether the running code is a part of a handler that {@link leave} would wait for. */
   get isCalledByHandler(): boolean {
-    const caller = callers?.getStore();
+    const caller = callers.current;
     return caller !== undefined && this.#running.has(caller);
   }
 
@@ -281,7 +275,8 @@ export class HandlerPool<Item> implements MemberListener {
     this.#runningItems += batch.size;
     const span = this.#startSpan(batch);
     const owned = this.owned;
-    const handle = () => callAs(run, owned === undefined ? call : () => owned.runHandler(call));
+    const handle = () =>
+      callers.run(run, owned === undefined ? call : () => owned.runHandler(call));
     let isPending = false;
     let thrown: Thrown | undefined;
     try {
