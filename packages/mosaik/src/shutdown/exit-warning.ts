@@ -1,5 +1,4 @@
 import type { Topics } from "@mosaik/streams/topics";
-import { exitHookCount } from "./exit-hooks.ts";
 import { registry } from "./registry.ts";
 
 function warn(): void {
@@ -21,27 +20,12 @@ export function warnOfUnsentAtExit(topics: Topics): Disposable {
   });
 }
 
-/** Logs a warning if the process ends with a default node open, after the signal has been left to another listener. */
+/** Logs a warning if the process exits with a default node open, after the signal has been left to another listener. */
 export function warnOfOpenNodesAtEnd(signal: NodeJS.Signals): void {
   const name = signal === "SIGTERM" ? signal : `${signal}, which counts as SIGTERM here,`;
-  // A listener of `once()` is gone before it runs, so signal-exit finds no other listener, and ends the process.
-  const hint =
-    exitHookCount() > 0 ? ", and add it with process.on() instead of process.once()" : "";
-  let hasWarned = false;
-  const warnOnce = (): void => {
-    if (hasWarned) return;
-    hasWarned = true;
+  process.on("exit", () => {
     [...registry().defaultNodes][0]?.log.warn(
-      `the process ends before this node has closed, because ${name} was left to another listener: await node.close() in that listener, so that running handlers finish and queued items are sent${hint}`,
+      `the process ends before this node has closed, because ${name} was left to another listener: await node.close() in that listener, so that running handlers finish and queued items are sent`,
     );
-  };
-  process.on("exit", warnOnce);
-  // Many listeners end the process by raising the signal again, and Node.js has no event for that. A listener of ours
-  // would let their code run on.
-  const kill = process.kill.bind(process);
-  process.kill = (pid, raised) => {
-    const isRaisedAgain = pid === process.pid && (raised ?? "SIGTERM") === signal;
-    if (isRaisedAgain && process.listenerCount(signal) === 0) warnOnce();
-    return kill(pid, raised);
-  };
+  });
 }

@@ -8,7 +8,7 @@
 // - Process 1 of a container cannot end by the signal, and exits with 143. Under `node --watch`, the process ends at
 //   once.
 // - If the program has another listener for SIGTERM, this signal and all later ones are left to it. A warning is
-//   logged if the process then ends with a node open.
+//   logged if the process then exits with a node open, but not if a signal ends it, for which Node.js has no event.
 // - The hooks of signal-exit 3 and 4, which execa uses, do not count as such a listener, and run last. Beside a
 //   listener of `process.once`, signal-exit ends the process at once.
 // - If the event loop is blocked, the shutdown begins when it is free again. Ctrl-C and SIGKILL still end the

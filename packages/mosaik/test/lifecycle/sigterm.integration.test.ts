@@ -122,7 +122,7 @@ test.for([
         raise();
       });
       raise();`,
-    lines: ["cleaned up", leftWarning],
+    lines: ["cleaned up"],
     end: "SIGTERM",
   },
   {
@@ -138,24 +138,12 @@ test.for([
     title: "is left without a warning to a listener that closes the node",
     source: `
       const node = await createNode(options);
-      process.once("SIGTERM", () => node.close().then(() => raise()));
+      process.once("SIGTERM", () => node.close().then(() => process.exit(7)));
       slowly(node);
       raise();
       await pause(60_000);`,
     lines: ["closed"],
-    end: "SIGTERM",
-  },
-  {
-    title: "warns of a listener of once() that signal-exit cuts off",
-    source: `
-      const node = await createNode(options);
-      process.once("SIGTERM", () => node.close());
-      (await import("signal-exit")).onExit(() => {});
-      slowly(node);
-      raise();
-      await pause(60_000);`,
-    lines: [expect.stringContaining("process.on() instead of process.once()")],
-    end: "SIGTERM",
+    end: 7,
   },
   {
     title: "closes the node before the hooks of signal-exit 3 and 4 run",
