@@ -6,5 +6,6 @@ export default library({
   gateway: "src/gateway/index.ts",
   keyv: "src/keyv/index.ts",
   postgres: "src/postgres/index.ts",
+  internal: "src/internal.ts",
   "socket.io": "src/socket.io/index.ts",
 });

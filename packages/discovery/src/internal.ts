@@ -5,6 +5,9 @@
  * @module
  */
 
+import type { ProblemDefinition } from "@mosaik/transport";
+import * as problems from "./problems.ts";
+
 export { compareVersions } from "./catalog/entry.ts";
 export { idleNameMs, offerNoteBytes } from "./config.ts";
 export {
@@ -23,3 +26,8 @@ export { allRules, checkPolicy, checkRule, safePredicate } from "./peer-decision
 export { PreferredPeers } from "./preferred-peers.ts";
 export { ClockDiffers, LimitReached, NodeDuplicated } from "./problems.ts";
 export { isLabel } from "./wire.ts";
+
+/** The problems that this package reports, for `mosaik explain`. */
+export function discoveryProblemKinds(): ProblemDefinition[] {
+  return Object.values(problems);
+}

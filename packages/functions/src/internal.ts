@@ -5,6 +5,9 @@
  * @module
  */
 
+import type { ProblemDefinition } from "@mosaik/transport";
+import { NoHandler } from "./caller/unserved-calls.ts";
+
 export type { HandlerRefusal } from "./caller/known-handlers.ts";
 export {
   type AnyFunction,
@@ -21,3 +24,8 @@ export {
 } from "./diagnostics.ts";
 export type { CallRefusal } from "./frames.ts";
 export { itemSchemaOf } from "./items.ts";
+
+/** The problems that this package reports, for `mosaik explain`. */
+export function functionProblemKinds(): ProblemDefinition[] {
+  return [NoHandler];
+}

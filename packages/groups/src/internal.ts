@@ -5,6 +5,9 @@
  * @module
  */
 
+import type { ProblemDefinition } from "@mosaik/transport";
+import * as problems from "./problems.ts";
+
 export { leadStopMs } from "./config.ts";
 export {
   ConfigureAction,
@@ -46,3 +49,8 @@ export { isMemoryInstance, peerOf } from "./raft/membership.ts";
 export { Sessions, type SessionsCapture } from "./replica/sessions.ts";
 export { peekSnapshot, streamSnapshot } from "./snapshot.ts";
 export { snapshotChunkBytesMax, snapshotStagesMax } from "./storage/port.ts";
+
+/** The problems that this package reports, for `mosaik explain`. */
+export function groupProblemKinds(): ProblemDefinition[] {
+  return Object.values(problems);
+}

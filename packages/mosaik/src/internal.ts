@@ -22,6 +22,12 @@ export {
 export { earliestStart, formatRemedy } from "./operations/health/problem.ts";
 export { isFallingBehind } from "./operations/health/problems/streams.ts";
 export { unknownNodeReason } from "./operations/health/stop-check.ts";
+export {
+  formsOf,
+  headlineOf,
+  type ProblemHeadline,
+  placeholders,
+} from "./operations/health/titles.ts";
 export { assessNetwork, isChecking } from "./operations/health/verdict.ts";
 export { isErrorOutdated } from "./operations/job-error.ts";
 export { PeerWatcher, type WatchingNode } from "./operations/peer-watcher.ts";

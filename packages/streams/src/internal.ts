@@ -5,6 +5,10 @@
  * @module
  */
 
+import type { ProblemDefinition } from "@mosaik/transport";
+import { SchemaMismatch } from "./losses/schema-mismatch.ts";
+import * as problems from "./problems.ts";
+
 export type { RunDelivery } from "./consumer/inbox.ts";
 export type { ProducerStanding, ProducerSurvey } from "./consumer/producer-survey.ts";
 export type { Recording, RecordingLog } from "./consumer/record.ts";
@@ -28,3 +32,8 @@ export {
 export { checkSubject } from "./topics/subjects.ts";
 export { onSubscriberWarning, publishAndClose } from "./topics/tools.ts";
 export type { TopicWarning } from "./topics/warnings.ts";
+
+/** The problems that this package reports, for `mosaik explain`. */
+export function streamProblemKinds(): ProblemDefinition[] {
+  return [...Object.values(problems), SchemaMismatch];
+}

@@ -5,6 +5,12 @@
  * @module
  */
 
+import { NodeUnreachable, RelayExhausted } from "./connections/reachability.ts";
+import { HandlerFailing } from "./diagnostics/failure-watch.ts";
+import { Overloaded } from "./diagnostics/overload-watch.ts";
+import type { ProblemDefinition } from "./diagnostics/problem.ts";
+import * as problems from "./problems.ts";
+
 export type { GateWiring } from "./access/gate.ts";
 export { NodeGate } from "./access/gate.ts";
 export { checkGrants } from "./access/grants.ts";
@@ -75,3 +81,8 @@ export { checkSecrets, looksLikeSecret } from "./secrets.ts";
 export type { Coordinates } from "./service.ts";
 export { type NodeTermination, type TerminationStage, terminationStages } from "./termination.ts";
 export { pathOf } from "./transport.ts";
+
+/** The problems that this package reports, for `mosaik explain`. */
+export function transportProblemKinds(): ProblemDefinition[] {
+  return [...Object.values(problems), NodeUnreachable, RelayExhausted, HandlerFailing, Overloaded];
+}

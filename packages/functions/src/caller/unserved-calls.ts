@@ -10,7 +10,7 @@ const reportAfterMs = 10_000;
 
 type FunctionFacts = { readonly function: string; readonly version: number };
 
-const NoHandler = defineProblem<FunctionFacts>("function.no-handler", {
+export const NoHandler = defineProblem<FunctionFacts>("function.no-handler", {
   severity: "error",
   title: (facts) => `The function ${facts.function} has no handler`,
   remedy: "start a node that serves it, with the same name and version as its callers",

@@ -4,7 +4,7 @@ import { LossWatch } from "./loss-watch.ts";
 /** What a node reads. */
 type MismatchFacts = { readonly kind: string; readonly name: string };
 
-const SchemaMismatch = defineProblem<MismatchFacts>("schema.mismatch", {
+export const SchemaMismatch = defineProblem<MismatchFacts>("schema.mismatch", {
   severity: "warning",
   title: ({ name }, node) => `${node} cannot read what it receives from ${name}`,
   remedy: "read the error in the log of the node, and use compatible schemas on all nodes",

@@ -18,13 +18,13 @@ import { observedAddresses } from "./observed-addresses.ts";
 import { type DialBackRequest, type ReachMessage, ReachProtocol } from "./reach-protocol.ts";
 
 /** This is only a notice, because a client behind a load balancer works without being dialled. */
-const NodeUnreachable = defineProblem("node.unreachable", {
+export const NodeUnreachable = defineProblem("node.unreachable", {
   severity: "notice",
   title: (_, node) => `${node} cannot be dialled`,
   remedy: "open its port, set `announce`, or run a relay",
 });
 
-const RelayExhausted = defineProblem<{ relay: string }>("relay.exhausted", {
+export const RelayExhausted = defineProblem<{ relay: string }>("relay.exhausted", {
   severity: "warning",
   title: (_, node) => `${node} has met the limit of a relay`,
   remedy: "raise the relay's limit, or let the nodes connect directly",

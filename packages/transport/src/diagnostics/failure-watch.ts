@@ -13,7 +13,7 @@ type HandlerFacts = {
   readonly queue?: string;
 };
 
-const HandlerFailing = defineProblem<HandlerFacts>("handler.failing", {
+export const HandlerFailing = defineProblem<HandlerFacts>("handler.failing", {
   severity: "warning",
   title: ({ subject }, node) => `${node} keeps failing in ${subject}`,
   remedy: "read the errors in the log of the node, and fix what its handler depends on",

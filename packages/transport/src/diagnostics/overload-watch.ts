@@ -7,7 +7,7 @@ const calmMs = 10_000;
 /** How long an overload lasts before it is reported. A spike needs no operator. */
 const reportAfterMs = 60_000;
 
-const Overloaded = defineProblem<{ subject: string }>("overload.lasting", {
+export const Overloaded = defineProblem<{ subject: string }>("overload.lasting", {
   severity: "warning",
   title: ({ subject }) => `The ${subject} is overloaded`,
   remedy: "add capacity, make its work cheaper, or let its callers send less",

@@ -3,174 +3,126 @@ import type { ProblemPages } from "./page.ts";
 /** The problems of groups and elections. */
 export const groupPages: ProblemPages = {
   "group.no-quorum": {
-    severity: "error",
-    titles: ["GROUP cannot commit"],
     text: [
       "A majority of the voters must run, so start the missing members with their data. Recover the group only if their disks are lost for good. For a group in memory, repair the connections of voters that still run, and do not restart the survivors.",
     ],
     see: ["Lost majority", "Lost majority of a group in memory"],
   },
   "group.no-leader": {
-    severity: "error",
-    titles: ["GROUP has no leader"],
     text: [
       "Enough voters are present, but they have not elected a leader. Check the connections between them, beginning with `mosaik groups status GROUP`.",
     ],
   },
   "group.not-started": {
-    severity: "error",
-    titles: ["GROUP has not started"],
     text: [
       "Fewer members are present than `founders` requires, so start the others. Pass `--founders 1` only if the network is meant to have a single data node. If the group's files were damaged or removed, start the nodes that have a copy, or restore a backup if there are none.",
     ],
   },
   "group.lost": {
-    severity: "error",
-    titles: ["No member of GROUP is running"],
     text: [
       'Its members have disappeared. Start them again, or dismiss each with `mosaik peers dismiss NODE` if the group is no longer needed. The problem also ends when they have been replaced, and after an hour. Only members know the name of a group, so a tool that started later calls it "the group of" its nodes.',
     ],
   },
   "group.voter-missing": {
-    severity: "warning",
-    titles: ["NODE is missing from GROUP"],
     text: [
       "Start it again, or check its connection to the leader. If its replacement is catching up, wait for that. If a data node is gone for good, `mosaik data drain NODE` copies its spaces at once to other data nodes that have room.",
     ],
     see: ["Replace a machine"],
   },
   "group.offline": {
-    severity: "warning",
-    titles: ["NODE is offline in GROUP"],
     text: ["Start the other members, and check the connections between them."],
   },
   "group.member-behind": {
-    severity: "warning",
-    titles: ["NODE is behind in GROUP", "NODE is catching up in GROUP"],
     text: [
       "If it is catching up, wait before you stop another member. `mosaik groups status GROUP --watch` shows its progress. If it makes none, or is only behind, check its disk and its connection. A planned copy of a space that has all its voters is not reported.",
     ],
   },
   "group.unstable": {
-    severity: "warning",
-    titles: ["GROUP keeps changing its leader"],
     text: [
       "Look for an overloaded machine, a slow disk or a bad connection among its members, and for a function of `lead` that keeps failing. Transfers that an operator has asked for do not count.",
     ],
   },
   "group.relayed": {
-    severity: "warning",
-    titles: ["NODE and NODE are connected only through a relay"],
     text: [
       "Two voters have had no direct connection for 30 seconds. Open their ports, and set `announce`. It is a notice if neither node listens.",
     ],
     see: ["Networks and regions"],
   },
   "group.halted": {
-    severity: "error",
-    titles: ["NODE halted in GROUP"],
     text: [
       "If its disk is full or failing, free space or repair the disk, and the node continues by itself. If the evidence names an entry of the log, follow the steps for such an entry. Otherwise fix the cause that its log names, and restart the node.",
     ],
     see: ["An entry that ends the data nodes", "A damaged or full disk", "Members disagree"],
   },
   "group.alarm": {
-    severity: "warning",
-    titles: ["NODE raises an alarm"],
     text: ["A member has raised an alarm about its own node. Its log has the cause."],
   },
   "group.split": {
-    severity: "warning",
-    titles: ["NODE has met another instance of GROUP"],
     text: [
       "This is normal for a few seconds after a recovery. If it lasts, choose the part to keep.",
     ],
     see: ["Split brain"],
   },
   "group.split-brain": {
-    severity: "error",
-    titles: ["GROUP has split in two (split brain)"],
     text: [
       "**Each part accepts writes that the other never gets.** Choose the part to keep with `mosaik groups keep GROUP INSTANCE`. Then give all members the same `founders`, which must be more than half of all nodes that may take part.",
     ],
     see: ["Split brain"],
   },
   "group.diverged": {
-    severity: "error",
-    titles: ["GROUP has diverged", "The members of GROUP disagree"],
     text: [
       "Their results or states differ, and no majority says which are right. **They keep serving.** Do not restart them yet, because a replay may compute yet another state. Make the state machine deterministic, check the disks of the members, and choose the state to keep.",
     ],
     see: ["Members disagree"],
   },
   "group.mismatch": {
-    severity: "error",
-    titles: ["NODE has met an incompatible definition of GROUP"],
     text: [
       "Stop the members whose machine has the wrong `version`, `previous`, codecs, fields or commands.",
     ],
     see: ["Operate a group"],
   },
   "group.mixed-storage": {
-    severity: "error",
-    titles: ["NODE has met a member of GROUP with another kind of storage"],
     text: [
       'A member with a disk never joins a group in memory. To move the group to disks, stop its writers, run `mosaik groups backup GROUP FILE`, stop all members in memory, and run `mosaik groups restore GROUP FILE`. If the state may be lost, pass `storage: "memory"` on all members instead.',
     ],
   },
   "group.state-unsupported": {
-    severity: "error",
-    titles: ["The state of GROUP cannot be saved"],
     text: [
       "Nothing is lost, but the log grows. Let `apply` store plain data at the path that the evidence names. Convert what is already there in `migrate`.",
     ],
   },
   "group.migration-failed": {
-    severity: "error",
-    titles: ["The migration of GROUP has failed"],
     text: [
       "The old rules still apply. Close each member gracefully and start the old release, and only then release a corrected `migrate`.",
     ],
     see: ["Operate a group"],
   },
   "group.switch-delayed": {
-    severity: "warning",
-    titles: ["NODE holds back the new version of GROUP"],
     text: [
       "Other members have had a later version of the state machine for five minutes. Start the new release on that member, or roll the others back.",
     ],
     see: ["Operate a group"],
   },
   "group.refused": {
-    severity: "warning",
-    titles: ["The release of NODE is too old for GROUP"],
     text: ["Install the release of the other members on that node."],
     see: ["The level of a space"],
   },
   "group.upgrade-pending": {
-    severity: "warning",
-    titles: ["GROUP uses no feature of the latest release yet"],
     text: ["Upgrade the members that are named, and start those that are away."],
     see: ["The level of a space"],
   },
   "group.lead-hung": {
-    severity: "warning",
-    titles: ["NODE cannot do the work of a leader of GROUP"],
     text: [
       "A function of `lead` hangs, so the member gives way whenever it leads. Restart the node, and give the requests of that function its signal or a timeout.",
     ],
   },
   "leader.returned": {
-    severity: "error",
-    titles: ["On NODE, SUBJECT has returned too early"],
     text: [
       "The function of `elect` or `lead` has only started its work. Let it wait until its signal aborts, or start work that must outlive it in `node.outside()`.",
     ],
     see: ["Locks and elections"],
   },
   "election.blocked": {
-    severity: "warning",
-    titles: ["NODE cannot take part in an election"],
     text: [
       "Check the data nodes, and the grants of this node. If its function is still running after its time to stop, make it end when its signal aborts.",
     ],

@@ -1,6 +1,19 @@
 // The explanations of all problems, for `mosaik explain` and docs/reference/problems.md. They are kept apart from the
-// definitions, which pages bundle. tooling/site/problems.test.ts checks that each definition has one that fits it.
-import { checkedProblems } from "mosaik/internal";
+// definitions, which pages bundle. tooling/site/problems.test.ts checks that each definition has one.
+import { adapterProblemKinds } from "@mosaik/adapters/internal";
+import { discoveryProblemKinds } from "@mosaik/discovery/internal";
+import { functionProblemKinds } from "@mosaik/functions/internal";
+import { groupProblemKinds } from "@mosaik/groups/internal";
+import { storeProblemKinds } from "@mosaik/store/internal";
+import { streamProblemKinds } from "@mosaik/streams/internal";
+import { transportProblemKinds } from "@mosaik/transport/internal";
+import {
+  checkedProblems,
+  formsOf,
+  headlineOf,
+  type ProblemHeadline,
+  placeholders,
+} from "mosaik/internal";
 import { eventLogPages } from "./event-logs.ts";
 import { groupPages } from "./groups.ts";
 import { jobPages } from "./jobs.ts";
@@ -19,13 +32,35 @@ export const problemSections: Readonly<Record<string, ProblemPages>> = {
   "Streams and topics": streamPages,
 };
 
-/** An explanation with the id of its kind of problem. */
-export type ExplainedProblem = { readonly id: string } & ProblemPage;
+/** An explanation with the id, the severity and the titles of its kind of problem. */
+export type ExplainedProblem = { readonly id: string } & ProblemHeadline & ProblemPage;
+
+const reported = [
+  transportProblemKinds,
+  discoveryProblemKinds,
+  streamProblemKinds,
+  functionProblemKinds,
+  groupProblemKinds,
+  storeProblemKinds,
+  adapterProblemKinds,
+].flatMap((list) => list());
+
+/** A kind that is both reported and checked has all its titles in `checkedProblems`, so that entry wins. */
+const headlines = new Map<string, ProblemHeadline>([
+  ...reported.map((definition) => [definition.name, headlineOf(definition)] as const),
+  ...Object.entries(checkedProblems),
+]);
+
+/** The explanations of one section, of those problems that the installed packages define. */
+export function explainedIn(pages: ProblemPages): ExplainedProblem[] {
+  return Object.entries(pages).flatMap(([id, page]) => {
+    const kind = headlines.get(id);
+    return kind === undefined ? [] : { id, severity: kind.severity, titles: kind.titles, ...page };
+  });
+}
 
 /** The explanations of all sections. */
-export const explainedProblems: readonly ExplainedProblem[] = Object.values(
-  problemSections,
-).flatMap((pages) => Object.entries(pages).map(([id, page]) => ({ id, ...page })));
+export const explainedProblems = Object.values(problemSections).flatMap(explainedIn);
 
 /**
  * Finds the explanations for the id of a kind (`group.halted`), the id of a problem in the verdict (`halted 5f0c91d2`),
@@ -51,21 +86,11 @@ function kindsOf(id: string): string[] {
   return fitting.filter(([, { prefix }]) => prefix.length === longest).map(([kind]) => kind);
 }
 
-/** The words that differ between a title about one node or group, and the same title about several. */
-const inflections = [
-  "has|have",
-  "does|do",
-  "keeps|keep",
-  "its|their",
-  "node|nodes",
-  "leader|leaders",
-];
-
-/** Matches the titles that a documented title stands for. In a network with several spaces, they may name the space. */
-function patternOf(title: string): RegExp {
-  const source = title.replaceAll(/[()]/g, "\\$&").replaceAll(/\w+/g, (word) => {
-    if (/^(?:N|[A-Z]{2,})$/.test(word)) return ".+";
-    return `(?:${inflections.find((forms) => forms.split("|").includes(word)) ?? word})`;
-  });
-  return new RegExp(`^${source}(?: in the space .+)?$`);
+/** Matches the titles that a template stands for. */
+function patternOf(template: string): RegExp {
+  const source = template
+    .replaceAll(/[()]/g, "\\$&")
+    .replaceAll(placeholders, ".+")
+    .replaceAll(/\w+/g, (word) => `(?:${formsOf(word).join("|")})`);
+  return new RegExp(`^${source}$`);
 }

@@ -1,5 +1,3 @@
-import type { Problem } from "mosaik/operations";
-
 /** The parts of the manual to which explanations refer, by their titles. The paths begin in `docs/`. */
 export const manual = {
   "A damaged or full disk": "operations/troubleshooting.md#a-damaged-or-full-disk",
@@ -37,12 +35,8 @@ export const manual = {
   "Zones and peer rules": "guides/zones.md",
 } as const;
 
-/** The explanation of one kind of problem. */
+/** The explanation of one kind of problem. Its text says when the problem has another severity than usual. */
 export interface ProblemPage {
-  /** The severity of its definition. The text says when it has another. */
-  readonly severity: Problem["severity"];
-  /** The titles that the verdict shows, with words in capitals, such as NODE, in place of names and numbers. */
-  readonly titles: readonly string[];
   /** Paragraphs on what has happened and what to do. They may have `code` and **bold** text, but no other Markdown. */
   readonly text: readonly string[];
   readonly see?: readonly (keyof typeof manual)[];

@@ -1,5 +1,6 @@
 import type { ProblemDefinition, ProblemFacts } from "@mosaik/transport";
 import { type CheckedProblemId, checkedProblems } from "./checked-problems.ts";
+import { formatTitle, type TitleParts } from "./titles.ts";
 
 /**
  * Something that is wrong in a network, with its evidence and remedy. The texts may contain names
@@ -69,15 +70,17 @@ type Required = "title" | "evidence" | "remedy" | "subject";
 type Details = Pick<FoundProblem, Required> & Partial<Omit<FoundProblem, Required | "id">>;
 
 /** What a check has found. `about` tells the problems of one kind apart, if there can be several. */
-type Finding = Details & { readonly kind: CheckedProblemId; readonly about?: string | undefined };
+type Finding = Omit<Details, "title"> &
+  TitleParts & { readonly kind: CheckedProblemId; readonly about?: string | undefined };
 
-/** Makes a problem of a check's finding, with the id and the usual severity of its kind. */
+/** Makes a problem of a check's finding, with the id, the title and the usual severity of its kind. */
 export function found(finding: Finding): FoundProblem {
   const { prefix, severity: usual } = checkedProblems[finding.kind];
-  const { kind, about, severity = usual, ...details } = finding;
+  const { kind, about, names, template, count, severity = usual, ...details } = finding;
   return withDefaults({
     id: about === undefined ? prefix : `${prefix} ${about}`,
     severity,
+    title: formatTitle(checkedProblems[kind], finding),
     ...details,
   });
 }

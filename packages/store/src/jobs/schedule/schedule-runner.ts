@@ -25,13 +25,13 @@ import {
 } from "./record-operations.ts";
 import { SchedulePlan, type ScheduleStep } from "./schedule-plan.ts";
 
-const ScheduleFailing = defineProblem<{ schedule: string }>("schedule.failing", {
+export const ScheduleFailing = defineProblem<{ schedule: string }>("schedule.failing", {
   severity: "warning",
   title: ({ schedule }) => `The schedule ${schedule} keeps failing`,
   remedy: "read the error in the log of the node",
 });
 
-const ScheduleStalled = defineProblem<{ schedule: string }>("schedule.stalled", {
+export const ScheduleStalled = defineProblem<{ schedule: string }>("schedule.stalled", {
   severity: "warning",
   title: ({ schedule }) => `The schedule ${schedule} waits for a run that does not end`,
   remedy: "restart the node, or choose a longer interval",

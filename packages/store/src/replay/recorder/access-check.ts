@@ -10,7 +10,7 @@ import { type CollectionRef, call } from "../../engine/operation.ts";
 import { isLogPublic } from "../event-log/operations/public-access.ts";
 import { type RecorderNames, reportStall } from "./round-writer.ts";
 
-const LogIsPublic = defineProblem<RecorderNames>("recorder.public-log", {
+export const LogIsPublic = defineProblem<RecorderNames>("recorder.public-log", {
   severity: "error",
   title: ({ stream }) => `The restricted stream ${stream} is not recorded`,
   remedy: "restrict the log with grants on all data nodes, or pass public: true to record()",

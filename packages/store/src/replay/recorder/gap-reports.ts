@@ -5,7 +5,7 @@ import { defineProblem, type ProblemReporter, type ServiceContext } from "@mosai
 import { whileRecent } from "@mosaik/transport/internal";
 import type { RecorderNames } from "./round-writer.ts";
 
-const ItemsMissing = defineProblem<RecorderNames>("recorder.items-missing", {
+export const ItemsMissing = defineProblem<RecorderNames>("recorder.items-missing", {
   severity: "warning",
   title: ({ stream, log }) => `The log ${log} lacks items of ${stream}`,
   remedy:

@@ -18,7 +18,7 @@ import { codecBytesLength, wrapsCodecBytes } from "../../engine/encoding/value-f
 import type { EventFormat } from "../event-log/event-format.ts";
 import type { RecorderNames } from "./round-writer.ts";
 
-const FieldsDropped = defineProblem<RecorderNames>("recorder.drops-fields", {
+export const FieldsDropped = defineProblem<RecorderNames>("recorder.drops-fields", {
   severity: "warning",
   title: ({ stream }) => `A recorder drops fields of ${stream}`,
   remedy: 'add the fields to its schemas, or pass unknownFields: "keep" or "drop" to record()',

@@ -7,12 +7,15 @@ import { Entries } from "./entries.ts";
 import { PassProducers } from "./pass-producers.ts";
 import { View } from "./view.ts";
 
-const ViewLacksProducer = defineProblem<{ view: string; producer: string }>("view.lacks-producer", {
-  severity: "warning",
-  title: ({ view }) => `The view ${view} lacks a producer`,
-  remedy:
-    "read the log of that producer and check the connection to it, or leave it out with the option peers of fold()",
-});
+export const ViewLacksProducer = defineProblem<{ view: string; producer: string }>(
+  "view.lacks-producer",
+  {
+    severity: "warning",
+    title: ({ view }) => `The view ${view} lacks a producer`,
+    remedy:
+      "read the log of that producer and check the connection to it, or leave it out with the option peers of fold()",
+  },
+);
 
 /** Options of {@link Views.fold}. Only a view of a live stream takes `peers`. */
 export interface FoldOptions extends Pick<ConsumeOptions, "peers"> {

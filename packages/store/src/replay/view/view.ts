@@ -12,7 +12,7 @@ import type { KeyRange } from "../../engine/sorted-tree.ts";
 import { watchedKeysMax } from "./config.ts";
 import { type AnyViewDefinition, Entries, type FoldObserver } from "./entries.ts";
 
-const ViewStopped = defineProblem<{ view: string }>("view.stopped", {
+export const ViewStopped = defineProblem<{ view: string }>("view.stopped", {
   severity: "error",
   title: ({ view }) => `The view ${view} has stopped`,
   remedy: "fix the error in the log of the node, and restart it",

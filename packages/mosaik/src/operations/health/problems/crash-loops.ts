@@ -21,7 +21,7 @@ export function crashLoops({ at }: NetworkSnapshot, runs: readonly GoneNode[]): 
         kind: "node.crash-loop",
         about: name,
         subject: { kind: "node", id: last.peer },
-        title: `${name} keeps crashing`,
+        names: { PROGRAM: name },
         evidence: `${loop.length} runs disappeared one after the other, each within a minute of the last`,
         remedy: "check its log, and let scripts call node.close() before they exit",
         causedBy: loop.map(({ peer }) => peer),

@@ -47,9 +47,12 @@ export function spaceFlag({ namesSpaces }: NetworkSnapshot, space: string): stri
   return namesSpaces ? ` --space ${quoteForShell(space)}` : "";
 }
 
-/** The end of a title that says which space it is about. */
-function inSpace({ namesSpaces }: NetworkSnapshot, space: string): string {
-  return namesSpaces ? ` in the space ${space}` : "";
+/** Names the space in a title, in a network that needs it. */
+export function spaceInTitle(
+  { namesSpaces }: NetworkSnapshot,
+  space: string,
+): Record<string, string> {
+  return namesSpaces ? { SPACE: space } : {};
 }
 
 /** The subject of a problem with a whole space. */
@@ -92,14 +95,14 @@ function missing(snapshot: NetworkSnapshot, space: string): FoundProblem {
     space === defaultSpace
       ? ""
       : `; if it is no longer needed: mosaik data retire ${quoteForShell(space)} --force`;
+  const [, notRunning] = checkedProblems["data.missing"].titles;
   return found({
     kind: "data.missing",
     about: space,
     explains: [symptom(PlacementBlocked, { space })],
     subject: dataOf(space),
-    title: snapshot.namesSpaces
-      ? `The space ${space} has no data node`
-      : "No running data node has the shared data",
+    names: spaceInTitle(snapshot, space),
+    template: snapshot.namesSpaces ? undefined : notRunning,
     evidence: `it exists, but no data node that answers has a copy of it${gone.length > 0 ? `; ${holders} disappeared` : ""}`,
     remedy: `start ${holders} again; if all their disks are lost: mosaik data recreate ${quoteForShell(space)}, and restore a backup${retire}`,
     causedBy: gone.map(({ peer }) => peer),
@@ -156,7 +159,7 @@ function withoutDataNode(snapshot: NetworkSnapshot): FoundProblem[] {
       about: space,
       explains: [symptom(PlacementBlocked, { space })],
       subject: network,
-      title: isNamed ? `The space ${space} has no data node` : "The network has no data node",
+      names: spaceInTitle(snapshot, space),
       evidence:
         `${namesOf(snapshot, waiting)} cannot use ${isNamed ? "its " : ""}collections, queues, locks or schedules` +
         (gone.length > 0 ? `; ${namesOf(snapshot, gone)} disappeared` : others),
@@ -193,7 +196,7 @@ function mixed(snapshot: NetworkSnapshot, { name, dataNodes }: ObservedSpace): F
       about: name,
       explains: [symptom(SpaceSplit, { space: name })],
       subject: network,
-      title: `Data nodes in memory and on disk run${inSpace(snapshot, name) || " in one network"}`,
+      names: spaceInTitle(snapshot, name),
       evidence: `they never share their data; on disk: ${namesOf(snapshot, onDisk)}; in memory: ${namesOf(snapshot, inMemory)}`,
       remedy: `restart ${namesOf(snapshot, inMemory)} without \`data: "memory"\``,
     }),
@@ -207,7 +210,7 @@ function lost(snapshot: NetworkSnapshot): FoundProblem[] {
       about: space,
       explains: [symptom(DataLost, { space })],
       subject: network,
-      title: `The data nodes have lost the shared data${inSpace(snapshot, space)}`,
+      names: spaceInTitle(snapshot, space),
       evidence: `they hold a new key space instead of the key space that ${namesOf(snapshot, clients)} used`,
       remedy:
         "bring the previous data nodes back, or run mosaik data restore FILE; to continue without the data, restart these clients",
@@ -230,7 +233,7 @@ function full(snapshot: NetworkSnapshot, { name, dataNodes }: ObservedSpace): Fo
       // A data node goes on reporting a level until the data is well below it.
       explains: [SpaceFull, SpaceNearlyFull].map((problem) => symptom(problem, { space: name })),
       subject: dataOf(name),
-      title: `The ${snapshot.namesSpaces ? `space ${name}` : "key space"} is ${isFull ? "full" : "nearly full"}`,
+      names: spaceInTitle(snapshot, name),
       evidence:
         `it uses ${formatBytes(usedBytes)} of ${formatBytes(limitBytes)}, its share of the quota of ${voter}` +
         (isVoterAbsent ? ", which is absent and cannot raise that share" : "") +
@@ -255,7 +258,7 @@ function unserved(snapshot: NetworkSnapshot, { name, dataNodes }: ObservedSpace)
       kind: "data.unserved",
       about: name,
       subject: { kind: "group", id: leader.group },
-      title: `No data node serves requests${inSpace(snapshot, name)}`,
+      names: spaceInTitle(snapshot, name),
       evidence: leader.problem,
       remedy: "read the warnings in the logs of the data nodes",
       graceMs: startMs,
@@ -270,11 +273,10 @@ function ofQueues({ dataNodes: [report] }: ObservedSpace): FoundProblem[] {
   for (const trouble of report?.troubledQueues ?? []) {
     const { name, deadLetters, stuck, unserved, declined, stall, group } = trouble;
     if (group !== undefined) continue;
-    const warn = (kind: CheckedProblemId, details: QueueFinding & Pick<FoundProblem, "title">) =>
-      problems.push(found({ kind, about: name, ...details }));
+    const warn = (kind: CheckedProblemId, details: QueueFinding) =>
+      problems.push(found({ kind, about: name, names: { QUEUE: name }, ...details }));
     if (deadLetters > 0) {
       warn("queue.dead-letters", {
-        title: `The queue ${name} has dead letters`,
         evidence: `${countOf(deadLetters, "job")} failed permanently`,
         subject: { kind: "queue", id: name, jobs: "failed" },
         remedy: "read the errors, then retry or remove the jobs",
@@ -283,17 +285,11 @@ function ofQueues({ dataNodes: [report] }: ObservedSpace): FoundProblem[] {
     }
     if (stall !== undefined) {
       const { kind, ...details } = stalled(name, stall);
-      warn(kind, { title: `The queue ${name} ${checkedProblems[kind].prefix}`, ...details });
+      warn(kind, details);
     }
-    if (stuck > 0) {
-      warn("queue.stuck-handlers", {
-        title: `The queue ${name} has stuck handlers`,
-        ...stuckHandlers(name, stuck),
-      });
-    }
+    if (stuck > 0) warn("queue.stuck-handlers", stuckHandlers(name, stuck));
     if (declined > 0) {
       warn("queue.declined", {
-        title: `The queue ${name} has jobs that its workers cannot run`,
         evidence: `it has ${countOf(declined, "declined job")}, and the oldest has waited for more than a minute`,
         subject: { kind: "queue", id: name, jobs: "declined" },
         remedy: "read the reasons, then roll back or deploy a release that can run the jobs",
@@ -302,7 +298,6 @@ function ofQueues({ dataNodes: [report] }: ObservedSpace): FoundProblem[] {
     }
     if (unserved > 0) {
       warn("queue.no-worker", {
-        title: `The queue ${name} has jobs but no worker`,
         evidence: `it has ${countOf(unserved, "waiting job")}, and the oldest has waited for more than 5 minutes`,
         subject: { kind: "queue", id: name },
         remedy: "start a worker, or pause the queue if this is intended",
@@ -320,8 +315,8 @@ function ofConsumerGroups({ dataNodes: [report] }: ObservedSpace): FoundProblem[
     if (group === undefined) continue;
     const { log, lag, oldestMs, missed, deadLetters, workers } = group;
     const add = (kind: CheckedProblemId, details: QueueFinding) => {
-      const title = `The consumer group ${group.name} of ${log} ${checkedProblems[kind].prefix}`;
-      problems.push(found({ kind, about: name, title, ...details }));
+      const names = { NAME: group.name, LOG: log };
+      problems.push(found({ kind, about: name, names, ...details }));
     };
     const backlog = `it is ${countOf(lag, "event")} behind, and the oldest was appended ${formatSpan(oldestMs)} ago`;
     const loss = `the retention has removed ${countOf(missed, "event")} before the group came to them`;

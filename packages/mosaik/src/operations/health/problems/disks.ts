@@ -25,7 +25,7 @@ function damagedFiles(snapshot: NetworkSnapshot, { peer }: ObservedNode): FoundP
       kind: "disk.damaged",
       about: peer,
       subject: { kind: "node", id: peer },
-      title: `The disk of ${snapshot.nameOf(peer)} damaged files`,
+      names: { NODE: snapshot.nameOf(peer) },
       evidence: `${countOf(logs.length, "log")} could not be read; groups get the data from other members`,
       remedy: "check the disk, and replace it if this happens again",
     }),

@@ -1,7 +1,7 @@
 import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
 import { countOf, listOf } from "../format.ts";
 import { type FoundProblem, found } from "../problem.ts";
-import { dataOf, disagreeMs } from "./data.ts";
+import { dataOf, disagreeMs, spaceInTitle } from "./data.ts";
 
 /** With fewer failure domains, no placement survives the loss of every one of them. */
 const domainsNeeded = 3;
@@ -30,7 +30,7 @@ export function failureDomainProblems(snapshot: NetworkSnapshot): FoundProblem[]
         about: name,
         severity: couldSpread ? "warning" : "notice",
         subject: dataOf(name),
-        title: `The ${snapshot.namesSpaces ? `space ${name}` : "key space"} depends on one failure domain`,
+        names: spaceInTitle(snapshot, name),
         evidence: `it stops if ${domain} fails, which has ${inside.length} of its ${countOf(voters.length, "voter")} (${listOf(inside.sort())}); the data nodes are in ${listOf(domains)}`,
         remedy: couldSpread
           ? `start data nodes outside ${domain} that list the space and have room for it, or choose a number of \`replicas\` that can be spread`

@@ -12,7 +12,7 @@ import { defaultSpace, SpaceSplit, spaceOfMachine } from "@mosaik/store/internal
 import { remedyOf } from "@mosaik/transport/internal";
 import { doesWithout, type ObservedGroup } from "../../snapshot/groups.ts";
 import { type NetworkSnapshot, withNames } from "../../snapshot/network-snapshot.ts";
-import type { CheckedProblemId } from "../checked-problems.ts";
+import { type CheckedProblemId, checkedProblems } from "../checked-problems.ts";
 import { countOf, formatCatchUp, formatMargin, listOf } from "../format.ts";
 import { type FoundProblem, found, symptom } from "../problem.ts";
 import { spaceFlag } from "./data.ts";
@@ -115,7 +115,7 @@ function diverged(group: ObservedGroup): FoundProblem[] {
   return [
     found({
       ...about("group.diverged", group),
-      title: `${group.name} has diverged`,
+      names: { GROUP: group.name },
       explains: [symptom(GroupDiverged, { group: group.id })],
       evidence: "members have different states at the same log position",
       remedy: remedyOf(GroupDiverged, { group: group.id, machine: group.name, subject: "states" }),
@@ -154,7 +154,7 @@ function split(snapshot: NetworkSnapshot, group: ObservedGroup): FoundProblem[] 
         symptom(GroupSplit, { group: group.id }),
         ...(space === undefined ? [] : [symptom(SpaceSplit, { space })]),
       ],
-      title: `${group.name} has split in two (split brain)`,
+      names: { GROUP: group.name },
       evidence:
         "its members bootstrapped it more than once, and each instance accepts writes that the " +
         `other never receives: ${[...described, ...others].join(" and ")}`,
@@ -190,7 +190,7 @@ function halted(snapshot: NetworkSnapshot): FoundProblem[] {
         ...about("group.halted", first.group),
         about: peer,
         explains: [symptom(GroupHalted, {}, peer), symptom(GroupAlarmRaised, {}, peer)],
-        title: `${snapshot.nameOf(peer)} halted in ${listOf(all.map(({ group }) => group.name))}`,
+        names: { NODE: snapshot.nameOf(peer), GROUP: listOf(all.map(({ group }) => group.name)) },
         evidence: [withNames(snapshot, first.reason), ...margins].join("; "),
         remedy: remedyFor(snapshot, first.haltedBy, first.group),
         causedBy: [peer],
@@ -263,7 +263,7 @@ function alarms(snapshot: NetworkSnapshot): FoundProblem[] {
         ...common,
         kind: "disk.hung",
         severity: group.canCommit ? "warning" : "error",
-        title: `The disk of ${name} hangs`,
+        names: { NODE: name },
         evidence: `${reason}; ${group.name}: ${formatMargin(group)}`,
         remedy: "repair or replace its disk, and stop no other member until then",
       });
@@ -272,7 +272,7 @@ function alarms(snapshot: NetworkSnapshot): FoundProblem[] {
       return found({
         ...common,
         kind: "group.lead-hung",
-        title: `${name} cannot do the work of a leader of ${group.name}`,
+        names: { NODE: name, GROUP: group.name },
         remedy: "restart the node, and give the requests of that function its signal or a timeout",
       });
     }
@@ -280,7 +280,7 @@ function alarms(snapshot: NetworkSnapshot): FoundProblem[] {
     return found({
       ...common,
       kind: diskRemedy ? "disk.needs-attention" : "group.alarm",
-      title: diskRemedy ? `The disk of ${name} needs attention` : `${name} raises an alarm`,
+      names: { NODE: name },
       remedy: diskRemedy ?? "check the node's log",
     });
   });
@@ -294,6 +294,7 @@ export function plainName({ name }: ObservedGroup): string {
 }
 
 function behind(snapshot: NetworkSnapshot, group: ObservedGroup): FoundProblem[] {
+  const [behind, catchingUp] = checkedProblems["group.member-behind"].titles;
   return Object.values(group.best.members).flatMap(({ peer, lag = 0, bonded }) => {
     const catchUp = group.reports.get(peer)?.catchUp;
     if (!bonded || (lag <= lagMax && catchUp === undefined)) return [];
@@ -303,7 +304,8 @@ function behind(snapshot: NetworkSnapshot, group: ObservedGroup): FoundProblem[]
         ...about("group.member-behind", group),
         about: `${group.id} ${peer}`,
         explains: [symptom(GroupOffline, { group: group.id }, peer)],
-        title: `${snapshot.nameOf(peer)} is ${catchUp ? "catching up" : "behind"} in ${plainName(group)}`,
+        names: { NODE: snapshot.nameOf(peer), GROUP: plainName(group) },
+        template: catchUp ? catchingUp : behind,
         evidence: catchUp ? formatCatchUp(catchUp) : `${lag} positions behind the leader`,
         remedy: catchUp
           ? "wait before you stop another member; if it makes no progress, check its disk and its connection"
@@ -324,7 +326,8 @@ function notStarted(snapshot: NetworkSnapshot, groups: GroupsWithSamePeers): Fou
     // With the id of a stopped group, the wait for the founders would use up the grace period of the first election.
     ...about("group.not-started", first),
     explains: groups.map(({ id }) => symptom(GroupOffline, { group: id })),
-    title: `${namesOf(groups)} ${groups.length === 1 ? "has" : "have"} not started`,
+    names: { GROUP: namesOf(groups) },
+    count: groups.length,
     evidence: withNames(snapshot, reason),
     remedy: hasLostData
       ? "its files were damaged or removed: start the nodes that have a copy, or restore a backup if there are none"
@@ -340,7 +343,8 @@ function withoutLeader(groups: GroupsWithSamePeers): FoundProblem {
   return found({
     ...about("group.no-leader", first),
     explains: groups.map(({ id }) => symptom(GroupOffline, { group: id })),
-    title: `${namesOf(groups)} ${groups.length === 1 ? "has" : "have"} no leader`,
+    names: { GROUP: namesOf(groups) },
+    count: groups.length,
     evidence: `${first.present} of ${first.voters} voters are present and have not elected one`,
     remedy: "check the connections between them",
     command: `mosaik groups status ${quoteForShell(first.id.slice(0, 8))}`,
@@ -378,7 +382,7 @@ function withoutQuorum(snapshot: NetworkSnapshot, groups: GroupsWithSamePeers): 
   return found({
     ...about("group.no-quorum", first),
     explains: groups.map(({ id }) => symptom(GroupOffline, { group: id })),
-    title: `${namesOf(groups)} cannot commit`,
+    names: { GROUP: namesOf(groups) },
     evidence:
       `${present} of ${voters} voters are present; missing: ${names}` +
       (reset.length > 0 ? without : "") +
@@ -414,10 +418,10 @@ function changesOf(
 function unstable(snapshot: NetworkSnapshot, groups: GroupsWithSamePeers): FoundProblem {
   const [first] = groups;
   const { count, since } = changesOf(snapshot, first);
-  const isOne = groups.length === 1;
   return found({
     ...about("group.unstable", first),
-    title: `${namesOf(groups)} ${isOne ? "keeps changing its leader" : "keep changing their leaders"}`,
+    names: { GROUP: namesOf(groups) },
+    count: groups.length,
     evidence: `${count} changes in the last minute; writes wait during each election`,
     remedy:
       "look for an overloaded machine, a slow disk or a bad connection among the members, and in their logs for a function of lead() that fails",
@@ -439,7 +443,7 @@ function heldBack(snapshot: NetworkSnapshot, group: ObservedGroup): FoundProblem
   return [
     found({
       ...about("group.upgrade-pending", group),
-      title: `${group.name} uses no feature of the latest release yet`,
+      names: { GROUP: group.name },
       evidence: `${listOf(names)} ${waits.length === 1 ? "has" : "have"} not been upgraded`,
       remedy: "upgrade these members, and start any that are down",
       graceMs: catchUpMs,

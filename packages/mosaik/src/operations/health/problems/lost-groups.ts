@@ -25,7 +25,7 @@ export function lostGroupProblems(snapshot: NetworkSnapshot): FoundProblem[] {
       about: groups[0]?.offer,
       // The group has no page any more, and what an operator can start or dismiss are its nodes.
       subject: { kind: "node", id: first },
-      title: `No member of ${listOf(names)} is running`,
+      names: { GROUP: listOf(names) },
       evidence: `${nodes} disappeared, so nothing can be read or written there`,
       remedy: `start ${nodes} again; ${stopAdvice}; if the group is no longer needed, dismiss each member: mosaik peers dismiss NODE`,
       since: Math.min(members.at(-1)?.at ?? snapshot.at, snapshot.at),

@@ -32,7 +32,7 @@ export function moveProblems({ spaces }: NetworkSnapshot): FoundProblem[] {
       about: id,
       severity: effect === undefined ? "warning" : "error",
       subject: dataOf(from),
-      title: `The move from ${from} to ${to} has not finished`,
+      names: { SPACE: from, TARGET: to },
       evidence: `it began ${formatSpan(ageMs)} ago and takes ${listOf(Object.values(set).flat())}; ${effect ?? leftover}`,
       remedy:
         phase === "moved"

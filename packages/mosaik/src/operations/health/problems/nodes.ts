@@ -41,7 +41,6 @@ export function lostReader({ nodes, gone }: NetworkSnapshot): FoundProblem | und
     subject: { kind: "node", id: "" },
     graceMs: reconnectMs,
     isOutage: true,
-    title: "No node can be reached from here",
     evidence: `no answer from ${countOf(lost, "node")}: either this machine is cut off, or every node is down`,
     remedy: "check the network of this machine, then check that the nodes are running",
     since: gone.length === 0 ? undefined : Math.min(...gone.map(({ at }) => at)),
@@ -69,7 +68,7 @@ function starved(snapshot: NetworkSnapshot): FoundProblem[] {
       about: peer,
       explains: [symptom(GroupAlarmRaised, {}, peer)],
       subject: { kind: "node", id: peer },
-      title: `The process of ${snapshot.nameOf(peer)} is starved`,
+      names: { NODE: snapshot.nameOf(peer) },
       evidence: "its event loop keeps standing still, and not for writes to its log",
       remedy: "check its CPU limit, and look for swapping and for code that blocks the event loop",
       causedBy: [peer],
@@ -141,7 +140,7 @@ function anonymousGone(snapshot: NetworkSnapshot, gone: readonly GoneNode[]): Fo
       kind: "node.disappeared",
       about: first.peer,
       subject: { kind: "node", id: first.peer },
-      title: `${listOf(lastingNames(snapshot, gone))} disappeared`,
+      names: { NODE: listOf(lastingNames(snapshot, gone)) },
       evidence: `${listOf(peers.map(snapshot.nameOf).sort())} crashed, froze, lost the connection or exited without node.close()`,
       remedy: `start again what should be running, and let scripts call node.close() before they exit; ${stopAdvice}`,
       since: Math.min(first.at, snapshot.at),
@@ -183,7 +182,7 @@ function disappeared(snapshot: NetworkSnapshot, gone: readonly GoneNode[]): Foun
     kind: "node.disappeared",
     about: first,
     subject: { kind: "node", id: first },
-    title: `${names} disappeared`,
+    names: { NODE: names },
     evidence: [cause, ...starving, ...effects].join("; "),
     remedy: isOne
       ? `start ${names} again, or check its connection; ${stopAdvice}`
@@ -217,7 +216,8 @@ function unanswering(snapshot: NetworkSnapshot, silent: readonly ObservedNode[])
       graceMs: reconnectMs,
       isOutage: true,
       subject: { kind: "node", id: first.peer },
-      title: `${listOf(names)} ${names.length === 1 ? "does" : "do"} not answer`,
+      names: { NODE: listOf(names) },
+      count: names.length,
       evidence: `no other node is connected to ${runs}: ${isOne ? "it" : "they"} crashed, froze or ${isOne ? "was" : "were"} cut off`,
       remedy: `start ${listOf(names)} again, or check the connection`,
       causedBy: silent.map(({ peer }) => peer),
@@ -244,7 +244,7 @@ function absentVoter(snapshot: NetworkSnapshot, peer: string): FoundProblem {
     kind: "group.voter-missing",
     about: peer,
     subject: { kind: "node", id: peer },
-    title: `${snapshot.nameOf(peer)} is missing from ${listOf(its.map(({ name }) => name))}`,
+    names: { NODE: snapshot.nameOf(peer), GROUP: listOf(its.map(({ name }) => name)) },
     evidence: margins.join("; "),
     remedy: its.some(isPlaced)
       ? `${remedy}; if it is gone for good, this replaces it at once: mosaik data drain ${quoteForShell(peer.slice(0, 8))}`
@@ -272,7 +272,7 @@ function dark({ nodes, groups, nameOf }: NetworkSnapshot, known: Peers): FoundPr
         kind: "access.failed",
         about: kind,
         subject: { kind: "node", id: first.peer },
-        title: `${failed.length} of ${countOf(nodes.length, "node")} cannot be inspected`,
+        names: { "N of N nodes": `${failed.length} of ${countOf(nodes.length, "node")}` },
         evidence: `${listOf(failed.map(({ peer }) => nameOf(peer)))}: ${failure}`,
         remedy: isRefused
           ? "pass the nodes' read key, or give nodes on this machine that have no proxy `diagnostics: { loopback: true }` (--trust-loopback); until then, their problems cannot be detected"
@@ -293,7 +293,8 @@ function withoutDiagnostics({ nodes, nameOf }: NetworkSnapshot): FoundProblem[] 
     found({
       kind: "access.no-diagnostics",
       subject: { kind: "node", id: first },
-      title: `${peers.length} of ${countOf(nodes.length, "node")} ${peers.length === 1 ? "has" : "have"} no diagnostics service`,
+      names: { "N of N nodes": `${peers.length} of ${countOf(nodes.length, "node")}` },
+      count: peers.length,
       evidence: `the streams, groups and problems of ${listOf(peers.map(nameOf))} are unknown`,
       remedy:
         "add diagnostics() to the services that composeNode() is given there, unless the node is just shutting down",
@@ -328,7 +329,6 @@ function withoutAddress({ nameOf }: NetworkSnapshot, peers: readonly string[]): 
     found({
       kind: "access.no-address",
       subject: { kind: "node", id: "" },
-      title: "Clients without an address cannot be inspected",
       evidence: `the problems of ${listOf(peers.map(nameOf).sort())} are unknown`,
       remedy: "let them listen or use a relay if you want to monitor them",
     }),
@@ -343,7 +343,8 @@ function unread({ nodes }: NetworkSnapshot): FoundProblem[] {
     found({
       kind: "access.queued",
       subject: { kind: "node", id: "" },
-      title: `${length} of ${countOf(nodes.length, "node")} ${length === 1 ? "has" : "have"} not been read yet`,
+      names: { "N of N nodes": `${length} of ${countOf(nodes.length, "node")}` },
+      count: length,
       evidence: "the nodes of a large network are read in turn, so their problems are unknown",
       remedy: "allow more time, for example with --timeout",
       graceMs: noticeMs,
@@ -367,7 +368,10 @@ function unreachable(snapshot: NetworkSnapshot, known: Peers): FoundProblem[] {
         about: peer,
         explains: [symptom(PeerUnreachable, { peer })],
         subject: { kind: "node", id: peer },
-        title: `${listOf(failed.map(({ by }) => snapshot.nameOf(by)))} cannot reach ${snapshot.nameOf(peer)}`,
+        names: {
+          NODE: listOf(failed.map(({ by }) => snapshot.nameOf(by))),
+          PEER: snapshot.nameOf(peer),
+        },
         evidence: `${address}: ${reason}`,
         remedy: /\/(127\.[\d.]+|::1)\//.test(address)
           ? "it announces a loopback address: listen on 0.0.0.0, or set --announce"
@@ -422,7 +426,7 @@ function duplicates({ nodes, nameOf }: NetworkSnapshot): FoundProblem[] {
         about: peer,
         explains: [symptom(NodeDuplicated, {}, peer)],
         subject: { kind: "node", id: peer },
-        title: `Two nodes run with the key of ${nameOf(peer)}`,
+        names: { NODE: nameOf(peer) },
         evidence: `${places}: this can cause data loss in groups`,
         remedy: "stop the copy, delete its key, and start it with an empty folder",
         causedBy: [peer],
@@ -459,7 +463,7 @@ function clocks({ nodes, nameOf }: NetworkSnapshot): FoundProblem[] {
       remedy: "synchronize it with NTP",
       explains: [symptom(ClockDiffers, { peer }), symptom(ClockDiffers, {}, peer)],
       subject: { kind: "node", id: peer },
-      title: `The clock of ${nameOf(peer)} is wrong`,
+      names: { NODE: nameOf(peer) },
       evidence: `${differenceOf(aheadMs - medianMs)} the others, which refuse its catalog entry`,
       causedBy: [peer],
     }),
@@ -495,7 +499,7 @@ function flapping(snapshot: NetworkSnapshot): FoundProblem[] {
         kind: "node.flapping",
         about: name,
         subject: { kind: "node", id: peer },
-        title: `${nameOf(peer)} keeps leaving and rejoining`,
+        names: { NODE: nameOf(peer) },
         evidence: `disappeared ${most} times, each within a minute of the last`,
         remedy: "check its log: the process keeps restarting, or its connection is unstable",
         causedBy: [peer],
@@ -521,7 +525,7 @@ function versions({ nodes }: NetworkSnapshot): FoundProblem[] {
     found({
       kind: "network.mixed-versions",
       subject: { kind: "node", id: fewest?.[0]?.peer ?? "" },
-      title: `Nodes run ${releases.length} different versions`,
+      names: { N: String(releases.length) },
       evidence: `${name} ${releases.map(([release, at]) => `${release} on ${at.length}`).join(", ")}`,
       remedy: "upgrade all nodes to the latest version: only consecutive releases are compatible",
     }),
@@ -544,7 +548,6 @@ function forged({ nodes, nameOf }: NetworkSnapshot): FoundProblem[] {
     found({
       kind: "catalog.forged",
       subject: { kind: "node", id: first.peer },
-      title: "A node sends forged catalog entries",
       evidence: `${listOf(receivers.map(({ peer }) => nameOf(peer)))} refused them`,
       remedy: "check the logs of these nodes to find the faulty or hostile sender",
     }),

@@ -35,7 +35,7 @@ export function relayProblems(snapshot: NetworkSnapshot): FoundProblem[] {
         // Nodes that do not listen, such as pages, are meant to use relays.
         severity: ends.every(({ node }) => node?.dialsOnly) ? "notice" : "warning",
         subject: { kind: "group", id: group.id },
-        title: `${formatEnds(snapshot, pair)} are connected only through a relay`,
+        names: { "NODE and NODE": formatEnds(snapshot, pair) },
         evidence: `both vote in ${plainName(group)}, and they ${consequence} if ${snapshot.nameOf(relay)} stops`,
         remedy: relayedVotersRemedy,
         since: snapshot.at - ageMs,

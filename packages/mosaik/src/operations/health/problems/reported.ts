@@ -137,7 +137,7 @@ function omittedBy({ nameOf }: NetworkSnapshot, { peer, problems }: ObservedNode
       kind: "node.too-many-problems",
       about: peer,
       severity,
-      title: `${nameOf(peer)} has more problems than it can send`,
+      names: { NODE: nameOf(peer) },
       subject: { kind: "node", id: peer },
       evidence: `it has left out ${countOf(count, "problem")} after the ${problems.listed.length} most severe`,
       remedy: "read its log or its node.status, which have all of them",

@@ -5,6 +5,7 @@ import type { ObservedNode } from "../../snapshot/observed-node.ts";
 import { lossesOf, skipsItems } from "../../snapshot/stream-losses.ts";
 import type { ObservedStream, ObservedSubscription } from "../../snapshot/streams.ts";
 import { totalRate } from "../../snapshot/total-rate.ts";
+import { checkedProblems } from "../checked-problems.ts";
 import { countOf, listOf } from "../format.ts";
 import { type FoundProblem, found, symptom } from "../problem.ts";
 import { formatPace } from "./stream-losses.ts";
@@ -46,7 +47,7 @@ function withoutProducer(
     about: id,
     subject: { kind: "stream", id },
     severity: isKnown ? "error" : "warning", // it may be for commands that come rarely
-    title: `${name} has no producer`,
+    names: { STREAM: name },
     evidence: isKnown ? `${wait}; ${names} disappeared unexpectedly` : wait,
     remedy: isKnown ? `start ${names} again` : "start a node that produces it",
     since: isKnown ? Math.max(...last.map(({ at }) => at)) : undefined,
@@ -80,7 +81,11 @@ function incompatible(
     about: id,
     explains: [symptom(StreamIncompatible, { stream: name })],
     subject: { kind: "stream", id },
-    title: `${receivers} cannot read ${name} from ${names(pairs.map(({ producer }) => producer))}`,
+    names: {
+      NODE: receivers,
+      STREAM: name,
+      PRODUCER: names(pairs.map(({ producer }) => producer)),
+    },
     evidence: cause?.text ?? "their definitions of the stream differ",
     remedy: cause?.remedy ?? "define the stream with the same codec, version and schema on both",
     graceMs: meetingMs,
@@ -118,7 +123,7 @@ function refusedByAll(
         about: `${id} ${peer}`,
         graceMs: meetingMs,
         subject: { kind: "stream", id },
-        title: `${own.length === 1 ? node : `a consumer on ${node}`} receives nothing from ${name}`,
+        names: { NODE: own.length === 1 ? node : `a consumer on ${node}`, STREAM: name },
         evidence: `no subscription to ${countOf(others.length, "producer")}: ${first.text}`,
         remedy: first.remedy,
       }),
@@ -148,7 +153,7 @@ function lostKeys(
       about: `${id} ${consumer}`,
       causedBy: [consumer],
       subject: { kind: "stream", id },
-      title: `${snapshot.nameOf(consumer)} loses keys of ${name}`,
+      names: { NODE: snapshot.nameOf(consumer), STREAM: name },
       evidence: `more keys wait than fit into its queue at ${listOf([...new Set(own.map(({ producer }) => snapshot.nameOf(producer)))].sort())}`,
       remedy: "increase lag.maxItems or lag.maxBytes of the producer, so that all keys fit",
     }),
@@ -222,14 +227,14 @@ function tooSlow(
     const queue = `${waiting} of at most ${room} items are queued`;
     return `${about}${pace === undefined ? "" : `${pace}; `}${queue}, ${lost} were lost`;
   });
+  const [slow, stopped] = checkedProblems["stream.slow-consumer"].titles;
   return found({
     kind: "stream.slow-consumer",
     about: consumer,
     causedBy: [consumer],
     subject: { kind: "stream", id: streams[0]?.stream ?? "" },
-    title: hasStopped
-      ? `${name} has stopped reading ${names}`
-      : `${name} cannot keep up with ${names}`,
+    names: { NODE: name, STREAM: names },
+    template: hasStopped ? stopped : slow,
     evidence: parts.join("; "),
     remedy: hasStopped
       ? "it is frozen, cut off or blocked: check its log, or restart it"
