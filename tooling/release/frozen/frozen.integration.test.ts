@@ -84,11 +84,15 @@ for (const version of versions.filter((version) => existsSync(archiveOf(version)
   const set = await mkdtemp(join(scratch, "set-"));
   await unpackSet(version, set);
   const origin = await readJson<Origin>(join(set, "origin.json"));
-  const setDay = (day: number): void => setClock(Date.parse(origin.writtenAt) + day * 24 * hourMs);
+  const setDay = async (day: number): Promise<void> => {
+    // PostgreSQL has a timer for statistics that it has not flushed. Setting the clock back by years would overflow it.
+    await database.exec("select pg_stat_force_next_flush()");
+    setClock(Date.parse(origin.writtenAt) + day * 24 * hourMs);
+  };
 
   describe(`version ${version}`, () => {
     it("has a key, a ticket, an invite and a context that say what they said", async () => {
-      setDay(3_000);
+      await setDay(3_000);
       await checkCredentials(set, await readJson(join(set, "credentials.json")));
     });
 
@@ -110,7 +114,7 @@ for (const version of versions.filter((version) => existsSync(archiveOf(version)
       );
 
       beforeAll(async () => {
-        setDay(1);
+        await setDay(1);
         if (isRestored) await restore(join(set, "data.backup"), folders[0]);
       });
 
@@ -119,7 +123,7 @@ for (const version of versions.filter((version) => existsSync(archiveOf(version)
         const placeOf = (part: Part): OpenedPlace => ({ ...network, part, database, isRestored });
 
         beforeAll(async () => {
-          setDay(day);
+          await setDay(day);
           for (const folder of folders) await forgetAddresses(folder);
           network = await startNetwork(folders);
           return () => closeNetwork(network);
