@@ -159,9 +159,8 @@ describe("from a developer's clone", { timeout: installMs }, () => {
   }, installMs);
 
   it("`prepare` builds nothing, and changes no source even if it is taken for npm's clone", async () => {
-    expect(existsSync(join(clone, "dist"))).toBe(false);
     await asUser("npm run prepare", clone, { _PACOTE_NO_PREPARE_: url });
-    expect(existsSync(join(clone, "dist/index.js"))).toBe(true);
+    expect(existsSync(join(clone, "dist"))).toBe(false);
     expect(await asUser("git status --porcelain", clone)).toBe("");
   });
 

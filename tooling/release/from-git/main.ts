@@ -3,8 +3,8 @@
 //
 // Both have by then resolved the dependencies of the root's manifest, which has none, and they drop whatever else
 // lies in the root's `node_modules`. So `dist` becomes a project that has all of our packages installed, with one
-// module that re-exports each entry point of `mosaik`. The root's manifest already points there, so no file that git
-// tracks is changed, and the script is harmless in a developer's clone.
+// module that re-exports each entry point of `mosaik`. The root's manifest points at `not-built.mjs` until the last
+// step points it at those modules. If you run this script in your own clone, do not commit that change.
 import { globSync } from "node:fs";
 import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { dirname, join, posix } from "node:path";
@@ -35,9 +35,17 @@ async function removeLeftovers(): Promise<void> {
   await writeFile(join(dist, "package.json"), manifest); // npm has listed the tarballs in it.
 }
 
+async function exportEntryPoints(): Promise<void> {
+  const file = join(root, "package.json");
+  const unbuilt: { exports: object } = JSON.parse(await readFile(file, "utf8"));
+  const exports = { ...unbuilt.exports, ".": "./dist/index.js", "./*": "./dist/*.js" };
+  await writeFile(file, `${JSON.stringify({ ...unbuilt, exports }, null, 2)}\n`);
+}
+
 await rm(dist, { recursive: true, force: true });
 await mkdir(dist);
 await writeFile(join(dist, "package.json"), manifest);
 await installPackages(dist);
 await writeEntryPoints();
 await removeLeftovers();
+await exportEntryPoints();

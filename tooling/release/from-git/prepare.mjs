@@ -2,13 +2,14 @@
 // developer's clone, where it has nothing to do.
 // It is JavaScript because it runs before the repository's own version of Node.js is installed.
 import { execSync } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 
 // npm's fetcher, pacote, sets this variable only for the `npm install` with which it prepares a git dependency.
 // The commands below must not inherit it, because `pnpm install` runs this script again.
 const { _PACOTE_NO_PREPARE_: gitDependencies, ...inherited } = process.env;
 
-if (gitDependencies) {
+// The build changes the manifest, so it must spare a developer's clone. In npm's clone, pnpm has installed nothing yet.
+if (gitDependencies && !existsSync("node_modules/.pnpm")) {
   const { packageManager } = JSON.parse(readFileSync("package.json", "utf8"));
   const env = {
     ...inherited,
