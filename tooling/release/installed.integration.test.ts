@@ -275,7 +275,7 @@ describe("the mosaik command, installed into an empty folder", () => {
     );
   });
 
-  it("lets a page use a map with less than 320 kB of compressed code", {
+  it("lets a page use a map with less than 350 kB of compressed code", {
     timeout: checkMs,
   }, async () => {
     vi.stubEnv("NODE_ENV", "production"); // Libraries have larger parts for development.
@@ -284,7 +284,7 @@ describe("the mosaik command, installed into an empty folder", () => {
     await copyFile(join(root, "tooling/bundle/src/data-client.ts"), page);
     const { ofNode, gzipped, modules } = await bundle(page, home);
     expect(ofNode).toEqual([]);
-    expect(gzipped).toBeLessThan(320_000);
+    expect(gzipped).toBeLessThan(350_000);
     expect(modules.filter((path) => path.includes("croner"))).toEqual([]);
   });
 

@@ -1,6 +1,6 @@
 import { isBuiltin } from "node:module";
 import { gzipSync } from "node:zlib";
-import { build, type InlineConfig, type Plugin } from "vite";
+import { build, type InlineConfig, mergeConfig, type Plugin } from "vite";
 
 /** The result of bundling an entry for browsers. */
 export interface Bundle {
@@ -13,6 +13,7 @@ export interface Bundle {
 }
 
 const virtual = "\0entry";
+const browserConditions = ["module", "browser", "import"];
 
 /**
  * Bundles all that a module exports, as an application would: an entry, or the path of a file.
@@ -40,6 +41,39 @@ export async function bundle(entry: string, root = import.meta.dirname): Promise
   return { ofNode: [...ofNode], modules, gzipped: gzipSync(code.join("\n")).byteLength };
 }
 
+/**
+ * Bundles the built packages of this repository with the libraries of its lockfile, and returns the bytes of minified
+ * code by part. They are not compressed, because the output of zlib depends on its version and on the processor.
+ *
+ * @param partOf - Names the part that a module belongs to, given its path.
+ */
+export async function bytesByPart(
+  entry: string,
+  partOf: (path: string) => string,
+): Promise<Map<string, number>> {
+  const config = configOf(entry, import.meta.dirname);
+  const groups = [{ name: partOf, includeDependenciesRecursively: false }];
+  const built = await build({
+    ...mergeConfig(config, {
+      build: {
+        rolldownOptions: {
+          preserveEntrySignatures: "allow-extension",
+          output: { codeSplitting: { groups } },
+        },
+      },
+    }),
+    resolve: { conditions: browserConditions },
+  });
+  if (!("output" in built)) throw new Error("vite built something else");
+  const sizes = new Map<string, number>();
+  for (const chunk of built.output.filter((output) => output.type === "chunk")) {
+    // The chunk with the entry is not named after its part, so ask one of its modules.
+    const part = partOf(chunk.moduleIds[0] ?? virtual);
+    sizes.set(part, (sizes.get(part) ?? 0) + Buffer.byteLength(chunk.code));
+  }
+  return sizes;
+}
+
 /** The configuration of Vite for a page with all that a module exports. */
 function configOf(entry: string, root: string, ...plugins: readonly Plugin[]): InlineConfig {
   const exporting: Plugin = {
@@ -51,7 +85,7 @@ function configOf(entry: string, root: string, ...plugins: readonly Plugin[]): I
   return {
     root,
     configFile: false,
-    resolve: { conditions: ["mosaik-source", "module", "browser", "import"] },
+    resolve: { conditions: ["mosaik-source", ...browserConditions] },
     logLevel: "error",
     plugins: [exporting, ...plugins],
     build: {
