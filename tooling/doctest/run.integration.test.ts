@@ -39,7 +39,8 @@ describe("the examples of the documentation, run one after the other in one proc
     const paths = running.map(({ path }) => path);
     const child = fork(join(import.meta.dirname, "src/run-all.ts"), paths, {
       execPath: oldestNode(),
-      execArgv: nodeArguments,
+      // Optimising the WebAssembly of PGlite takes longer than all the queries that it would speed up.
+      execArgv: [...nodeArguments, "--liftoff-only"],
       stdio: ["ignore", "ignore", "pipe", "ipc"],
       timeout: isWhole ? runMsMax : runMsMax / 4,
       killSignal: "SIGKILL",
