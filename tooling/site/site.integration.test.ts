@@ -124,7 +124,7 @@ describe.skipIf(executablePath === undefined)("in a browser", () => {
   }
 
   // The first two show the layouts of the landing page and of a document.
-  const audited = [
+  const kindsOfPages = [
     "/index.html",
     "/learn/documents.html",
     "/guides/jobs.html",
@@ -132,9 +132,9 @@ describe.skipIf(executablePath === undefined)("in a browser", () => {
     "/reference/problems.html",
     "/api/transactions.html",
     "/compare.html",
-    "/source/examples/custom-service.ts.html",
-  ].slice(0, inject("casesMax"));
-  test.each(audited)(
+  ];
+  const audited = [...kindsOfPages, "/source/examples/custom-service.ts.html"];
+  test.each(audited.slice(0, inject("casesMax")))(
     "axe finds nothing serious in %s in either theme",
     { timeout: 120_000 },
     async (path) => {
@@ -146,12 +146,12 @@ describe.skipIf(executablePath === undefined)("in a browser", () => {
     },
   );
 
-  test("no page is wider than a phone", { timeout: 300_000 }, async () => {
+  async function expectToFitPhone(paths: readonly string[]): Promise<void> {
     const viewport = { width: 390, height: 844 };
     const page = await open("/index.html", { viewport, javaScriptEnabled: false });
     const tooWide: string[] = [];
-    for (const [path, html] of pages) {
-      if (path.startsWith("/source/")) continue; // these pages wrap everywhere
+    for (const path of paths) {
+      const html = pages.get(path) ?? expect.unreachable(`the site has no ${path}`);
       // All pages have the same styles, and replacing the body is much faster than navigating.
       const width = await page.evaluate(
         (body) => {
@@ -163,7 +163,15 @@ describe.skipIf(executablePath === undefined)("in a browser", () => {
       if (width > viewport.width) tooWide.push(`${path}: ${width} pixels`);
     }
     expect(tooWide).toEqual([]);
-  });
+  }
+
+  test("no kind of page is wider than a phone", () => expectToFitPhone(kindsOfPages));
+
+  // The test above checks the styles on every change, with one page of each kind.
+  test("no page is wider than a phone", { tags: "nightly", timeout: 300_000 }, () =>
+    // The pages of source files wrap everywhere.
+    expectToFitPhone([...pages.keys()].filter((path) => !path.startsWith("/source/"))),
+  );
 
   // The options reach the browser as source text, which can break them.
   test("the search box ranks as the search does here", { timeout: 120_000 }, async () => {
