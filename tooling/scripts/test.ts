@@ -81,8 +81,9 @@ const layouts: Step = {
   args: ["--check"],
 };
 const api: Step = { name: "api", program: "tooling/release/api/main.ts", args: ["--check"] };
+const pageSize: Step = { name: "page size", program: "tooling/bundle/main.ts", args: ["--check"] };
 const checksOfSources = [lint, typecheck, unused, tidy, layouts];
-const checksOfBuild = [api];
+const checksOfBuild = [api, pageSize];
 const checks = [...checksOfSources, ...checksOfBuild];
 
 const bundle: Step = {
