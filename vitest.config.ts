@@ -2,6 +2,7 @@ import { globSync, readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { basename, join, sep } from "node:path";
 import { defineConfig, mergeConfig, type TestUserConfig } from "vitest/config";
+import * as unitWorkers from "./tooling/config/unit-workers.ts";
 import shared from "./tooling/config/vitest.shared.ts";
 import { LongestFirst } from "./tooling/scripts/longest-first.ts";
 
@@ -52,8 +53,7 @@ export default defineConfig({
         include: [named(".test.ts")],
         exclude: [smoke, integration, nightly, ...otherTier],
         setupFiles: ["tooling/scripts/guard.ts"],
-        // Optimising the WebAssembly of PGlite takes longer than all the queries that it would speed up.
-        execArgv: ["--liftoff-only"],
+        ...unitWorkers,
       }),
       project({ name: "smoke", include: [smoke] }),
       // The files share their processes, because a new process takes seconds to load and optimise our sources.

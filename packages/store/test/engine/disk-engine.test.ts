@@ -146,7 +146,9 @@ describe("the disk engine", () => {
       return process.memoryUsage().heapUsed;
     };
     const before = await heapBytesAfter(100);
-    expect((await heapBytesAfter(400)) - before).toBeLessThan(1_000_000);
+    // Weak maps keep the room for all that died between two collections, so these come at equal intervals.
+    for (let round = 0; round < 4; round++)
+      expect((await heapBytesAfter(100)) - before).toBeLessThan(1_000_000);
   });
 
   it("never gives a wrong answer, whichever byte of its file is changed", {
