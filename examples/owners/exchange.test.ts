@@ -1,7 +1,7 @@
 /** @module-tag slow */
 import type { Node } from "mosaik";
 import { createTestCluster, type TestCluster, type TestNode } from "mosaik/testing";
-import { expect, test } from "vitest";
+import { expect, inject, test } from "vitest";
 import { type Order, Orders, place, startWorker } from "./exchange.ts";
 
 async function addWorkers(cluster: TestCluster, count: number): Promise<TestNode[]> {
@@ -45,30 +45,33 @@ async function expectStored(node: Node, answers: readonly { order: Order; number
   expect(answers.filter(({ order, number }) => numbers.get(order.trader) !== number)).toEqual([]);
 }
 
-test("the exchange grows from 3 to 20 workers and back, and no order is lost or numbered twice", async () => {
-  await using cluster = await createTestCluster({ dataNodes: 1, seed: 1, latencyMs: [1, 3] });
-  await addWorkers(cluster, 3);
-  const { gateway, answers, failures, stop } = await startTrading(cluster);
-  const busyWorkers = () =>
-    [...gateway.discovery.catalog.value.peers.values()].filter(({ offers }) =>
-      [...offers].some(([kind, ids]) => kind.includes("function") && ids.size > 0),
-    ).length;
+test.each([8, 20].slice(0, inject("seedsMax")))(
+  "the exchange grows from 3 to %i workers and back, and no order is lost or numbered twice",
+  async (workers) => {
+    await using cluster = await createTestCluster({ dataNodes: 1, seed: 1, latencyMs: [1, 3] });
+    await addWorkers(cluster, 3);
+    const { gateway, answers, failures, stop } = await startTrading(cluster);
+    const busyWorkers = () =>
+      [...gateway.discovery.catalog.value.peers.values()].filter(({ offers }) =>
+        [...offers].some(([kind, ids]) => kind.includes("function") && ids.size > 0),
+      ).length;
 
-  const added = await addWorkers(cluster, 17);
-  await cluster.advance(27_000);
-  expect(busyWorkers()).toBeGreaterThanOrEqual(15);
-  for (const worker of added) {
-    await worker.close();
-    await cluster.advance(300);
-  }
-  await cluster.advance(4_000);
-  expect(busyWorkers()).toBe(3);
-  await stop();
+    const added = await addWorkers(cluster, workers - 3);
+    await cluster.advance(27_000);
+    expect(busyWorkers()).toBeGreaterThanOrEqual(0.75 * workers);
+    for (const worker of added) {
+      await worker.close();
+      await cluster.advance(300);
+    }
+    await cluster.advance(4_000);
+    expect(busyWorkers()).toBe(3);
+    await stop();
 
-  expect(failures).toEqual([]);
-  expect(answers.length).toBeGreaterThan(350);
-  await expectStored(gateway, answers);
-});
+    expect(failures).toEqual([]);
+    expect(answers.length).toBeGreaterThan(300 + 3 * added.length);
+    await expectStored(gateway, answers);
+  },
+);
 
 test("an owner that wakes up from a pause cannot number an order twice", async () => {
   await using cluster = await createTestCluster({ dataNodes: 1, seed: 1, latencyMs: [1, 3] });

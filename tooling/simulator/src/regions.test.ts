@@ -31,11 +31,17 @@ test("only machines of different regions are far apart, even while a fault sets 
   expect(oneWayMs).toEqual([far, far, 5]);
 });
 
-test.each([
-  { scenario: "events-distant", variant: "no faults", seed: 3 },
-  { scenario: "events-distant", variant: "data nodes in three regions", seed: 4 },
-  { scenario: "pipelines-distant", variant: "stages in three regions", seed: 1 },
-])("$scenario passes with $variant", async ({ scenario, seed }) => {
+async function expectToPass({ scenario, seed }: { scenario: string; seed: number }): Promise<void> {
   const workloads = scenarios.get(scenario) ?? expect.unreachable("the scenario exists");
   expect(await simulate(workloads, seed)).toMatchObject({ violations: [], errors: [] });
-});
+}
+
+test.each([
+  { scenario: "events-distant", variant: "no faults", seed: 3 },
+  { scenario: "pipelines-distant", variant: "stages in three regions", seed: 1 },
+])("$scenario passes with $variant", expectToPass);
+
+// On every change, `series.test.ts` of the store kills the leader of distant data nodes, and `events.test.ts` has faults.
+test("events-distant passes with data nodes in three regions", { tags: "nightly" }, () =>
+  expectToPass({ scenario: "events-distant", seed: 4 }),
+);

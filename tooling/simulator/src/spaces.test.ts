@@ -7,7 +7,6 @@ import { simulate } from "./simulate.ts";
 const seeds = [
   ["workflows-moved", 3],
   ["queue-moved", 1],
-  ["data-moved", 6],
 ] as const;
 
 async function expectPromisesKept(name: string, seed: number): Promise<void> {
@@ -21,4 +20,9 @@ test.each(seeds)("%s keeps the promises of its workload in seed %i", expectPromi
 // On every change, "keeps the offsets of a log and the place of its groups" in the package mosaik moves a log.
 test("events-moved keeps the promises of its workload in seed 4", { tags: "nightly" }, () =>
   expectPromisesKept("events-moved", 4),
+);
+
+// On every change, the scenarios `moves` and `move-promises` move maps and leases under faults.
+test("data-moved keeps the promises of its workload in seed 6", { tags: "nightly" }, () =>
+  expectPromisesKept("data-moved", 6),
 );

@@ -1,9 +1,9 @@
 import { simulate } from "@mosaik/simulator";
-import { expect, test } from "vitest";
+import { expect, inject, test } from "vitest";
 import { calls } from "./workload.ts";
 
 // Each seed has every episode. More seeds: pnpm sim calls --seeds 200
-test.each([1, 2])(
+test.each([1, 2].slice(0, inject("seedsMax")))(
   "long and fatal calls are safe through crashes, resets and deploys (seed %i)",
   { tags: "slow" },
   async (seed) => {

@@ -15,7 +15,7 @@ import {
   twice,
 } from "./retry-scene.ts";
 
-const seeds = [1, 2, 3, 4, 5, 6, 7, 8].slice(0, inject("casesMax"));
+const seeds = [1, 2, 3, 4, 5, 6, 7, 8].slice(0, inject("seedsMax"));
 
 describe.each(kinds)("the retry of a $kind", ({ kind, wrap }) => {
   test.each(seeds)("goes to an idle worker (seed %i)", async (seed) => {

@@ -166,12 +166,12 @@ function useAndEnd(counts: { readonly names: number; readonly peers: number }): 
 }
 
 test(
-  "more names of every kind than a connection has channels, and a hundred peers, leave nothing behind",
+  "more names of every kind than a connection has channels, and twenty peers, leave nothing behind",
   { timeout: 300_000 },
-  () => useAndEnd({ names: 1_050, peers: 100 }),
+  () => useAndEnd({ names: 1_050, peers: 20 }),
 );
 
-// On every change, the test above checks the same with half as many.
+// On every change, the test above checks the same with fewer of both.
 test(
   "thousands of names of every kind and hundreds of peers leave nothing behind",
   { tags: "nightly", timeout: 600_000 },

@@ -4,7 +4,7 @@ import { World } from "@mosaik/testing";
 import { createNode, defineFunction, type Node, optionsFromEnv, silentLogger } from "mosaik";
 import { createMemoryNetwork } from "mosaik/advanced";
 import { issueTicket } from "mosaik/tickets";
-import { expect, test } from "vitest";
+import { expect, inject, test } from "vitest";
 import { cachingEd25519 as ed25519 } from "../../../discovery/test/caching-ed25519.ts";
 
 const network = "rotation";
@@ -40,7 +40,7 @@ async function optionsOf(accepted: readonly Keys[]) {
   return { ...options, admit };
 }
 
-test.each([1, 2, 3])(
+test.each([1, 2, 3].slice(0, inject("seedsMax")))(
   "all nodes call each other while the secret and the issuer change in any order: seed %d",
   { tags: "slow" },
   async (seed) => {

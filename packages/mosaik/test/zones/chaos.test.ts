@@ -1,7 +1,7 @@
 import { discovery } from "@mosaik/discovery";
 import { functions } from "@mosaik/functions";
 import { defineStream, streams } from "@mosaik/streams";
-import { expect, it } from "vitest";
+import { expect, inject, it } from "vitest";
 import { SimulatedNetwork } from "../../../discovery/test/simulated-network.ts";
 import { defineZone, zones } from "../../src/zones/index.ts";
 import { collect } from "../rights/stream-tools.ts";
@@ -16,7 +16,7 @@ const Trading = defineZone("trading", { join: ({ tags }) => tags.has("trading") 
 const Forged = defineZone("trading", { join: () => true });
 const Orders = defineStream<number>("orders");
 
-it.each([1, 2])(
+it.each([1, 2].slice(0, inject("seedsMax")))(
   "through partitions, a member gets every item and others get none (seed %i)",
   (seed) => {
     const network = new SimulatedNetwork({ seed });

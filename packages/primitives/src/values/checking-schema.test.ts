@@ -2,7 +2,7 @@ import { runInNewContext } from "node:vm";
 import { type } from "arktype";
 import fc from "fast-check";
 import * as v from "valibot";
-import { describe, expect, it, vi } from "vitest";
+import { describe, expect, inject, it, vi } from "vitest";
 import * as z from "zod";
 import * as mini from "zod/mini";
 import { z as z3 } from "zod/v3";
@@ -124,7 +124,8 @@ function kinds(depth: number): fc.Arbitrary<Kind> {
 const samples = kinds(3).chain(([schema, values]) =>
   fc.clone(values, 2).map(([value, twin]) => ({ schema, value, twin })),
 );
-const runs = { numRuns: Math.max(2_000, fc.readConfigureGlobal().numRuns ?? 0) };
+const leastRuns = Math.min(2_000, Math.ceil(inject("fuzzCases") / 2));
+const runs = { numRuns: Math.max(leastRuns, fc.readConfigureGlobal().numRuns ?? 0) };
 
 /** The same schema, with nothing to show that it comes from Zod. */
 const guarded = (schema: Schema): Schema => ({ "~standard": schema["~standard"] });

@@ -1,5 +1,5 @@
 import { seededRandom } from "@mosaik/primitives";
-import { expect, test } from "vitest";
+import { expect, inject, test } from "vitest";
 import { z } from "zod";
 import { defineCell, defineMap, defineOnce, defineSet } from "../../src/index.ts";
 import { all, withClients } from "../clients.ts";
@@ -101,7 +101,7 @@ function check(
   name: string,
   run: (model: Model, a: Client, b: Client, cluster: Cluster) => Promise<void>,
 ) {
-  test.each([1, 2, 3])(`${name} (seed %i)`, { tags: "slow" }, (seed) =>
+  test.each([1, 2, 3].slice(0, inject("seedsMax")))(`${name} (seed %i)`, { tags: "slow" }, (seed) =>
     withClients((a, b, cluster) => run(new Model(seed), a, b, cluster), seed),
   );
 }

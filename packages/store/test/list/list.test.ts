@@ -1,5 +1,5 @@
 import { outside } from "@mosaik/primitives/internal";
-import { describe, expect, test, vi } from "vitest";
+import { describe, expect, inject, test, vi } from "vitest";
 import { z } from "zod";
 import { readListItem } from "../../src/collections/list/operations.ts";
 import { defineList, type ListHandle, type SharedList } from "../../src/index.ts";
@@ -119,7 +119,7 @@ async function follow(list: SharedList<number>) {
 }
 
 describe("a list", () => {
-  test.each([1, 2, 3])(
+  test.each([1, 2, 3].slice(0, inject("seedsMax")))(
     "behaves like an array, also in transactions, replicas and watchers (seed %i)",
     { tags: "slow" },
     (seed) => checkModel(seed, { definition: Numbers, step, follow }),

@@ -1,9 +1,12 @@
 import { simulate } from "@mosaik/simulator";
-import { expect, test } from "vitest";
+import { expect, inject, test } from "vitest";
 import { slowLinks } from "./workload.ts";
 
 // In even seeds, the link turns slow in mid-flow. More seeds: pnpm sim slow-links --seeds 200
-test.each([1, 2, 3, 4, 7, 22, 230, 278, 538, 361205064])(
+const seeds = [1, 2, 3, 4].slice(0, inject("casesMax"));
+const regressions = [7, 22, 230, 278, 538, 361205064];
+
+test.each([...seeds, ...regressions])(
   "a slow link loses nothing and raises no alarm (seed %i)",
   { tags: "slow" },
   async (seed) => {

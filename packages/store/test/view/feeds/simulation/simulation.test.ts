@@ -1,11 +1,11 @@
 /** @module-tag slow */
 
 import { simulate } from "@mosaik/simulator";
-import { expect, it } from "vitest";
+import { expect, inject, it } from "vitest";
 import { feeds } from "./workload.ts";
 
-// More seeds: pnpm sim feeds --seeds 200
-it.each([1, 2, 3])(
+// Even seeds have faults. More seeds: pnpm sim feeds --seeds 200
+it.each([1, 2, 3].slice(0, inject("casesMax")))(
   "a view of a stream equals the states of its feeds, or its node has a problem (seed %i)",
   async (seed) => {
     const { violations, errors, counts } = await simulate([feeds], seed);

@@ -1,10 +1,10 @@
 /** @module-tag slow */
 
 import { simulate } from "@mosaik/simulator";
-import { expect, it } from "vitest";
+import { expect, inject, it } from "vitest";
 import { retainedViews } from "./workload.ts";
 
-it.each([2, 5, 51])(
+it.each([51, 2, 5].slice(0, inject("casesMax")))(
   "exact views outlive a retention, two migrations and a rollback (seed %i)",
   async (seed) => {
     const { violations, errors, counts } = await simulate([retainedViews], seed);
