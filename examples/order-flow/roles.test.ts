@@ -71,7 +71,9 @@ async function setUpFlow() {
   return { cluster, addNode, addMember, builders, leader, send, published };
 }
 
-test("a builder that closes finishes its block, and its successor takes the next orders", async () => {
+test("a builder that closes finishes its block, and its successor takes the next orders", {
+  tags: "slow",
+}, async () => {
   const { cluster, builders, leader, send, published } = await setUpFlow();
   await send("a", "b");
   expect(await published()).toEqual([]);
@@ -106,6 +108,7 @@ test("a simulator ignores a source for as long as it has the tag `staging`", asy
 
 test.each(["ticket", "role"])(
   "a node without a %s can neither read nor add orders",
+  { tags: "slow" },
   async (lacking) => {
     const { cluster, addNode, addMember, send, published } = await setUpFlow();
     const intruder =

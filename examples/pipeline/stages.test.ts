@@ -73,7 +73,7 @@ test("a crash of one of three converters loses no payment", async () => {
   expect(Map.groupBy(booked, accountOf)).toEqual(Map.groupBy(sent, accountOf));
 });
 
-test("the entries of several converters share the ledger's batches", async () => {
+test("the entries of several converters share the ledger's batches", { tags: "slow" }, async () => {
   const cluster = await createTestCluster();
   onTestFinished(() => cluster.close());
   for (let count = 0; count < 4; count++) await cluster.addNode({ setup: startConverter });
@@ -97,7 +97,9 @@ test("the entries of several converters share the ledger's batches", async () =>
   expect(batches).toBeLessThanOrEqual(2);
 });
 
-test("a deploy of the converter neither loses nor repeats a payment", async () => {
+test("a deploy of the converter neither loses nor repeats a payment", {
+  tags: "slow",
+}, async () => {
   const { cluster, payments, converter } = await setUpBacklog();
   const booked = await addSlowLedger(cluster);
   await untilPartlyBooked(cluster, booked);
@@ -106,14 +108,16 @@ test("a deploy of the converter neither loses nor repeats a payment", async () =
   expect(booked).toEqual(ids);
 });
 
-test("a source that closes first waits until its backlog is booked", async () => {
+test("a source that closes first waits until its backlog is booked", { tags: "slow" }, async () => {
   const { cluster, source } = await setUpBacklog();
   const booked = await addSlowLedger(cluster);
   await source.close();
   expect(booked).toEqual(ids);
 });
 
-test("a test cluster closes while payments wait for a missing ledger", async () => {
+test("a test cluster closes while payments wait for a missing ledger", {
+  tags: "slow",
+}, async () => {
   const { cluster } = await setUpBacklog();
   await cluster.advance(5_000);
   await expect(cluster.close()).resolves.toBeUndefined();
@@ -138,7 +142,7 @@ test("a node with all three stages books its backlog if it flushes before it clo
   expect(booked).toEqual(ids);
 });
 
-test("a crash of a source that reads an event log loses no payment", async () => {
+test("a crash of a source that reads an event log loses no payment", { tags: "slow" }, async () => {
   const cluster = await createTestCluster();
   onTestFinished(() => cluster.close());
   const log = await (await cluster.addNode()).open(PaymentLog);
@@ -155,7 +159,9 @@ test("a crash of a source that reads an event log loses no payment", async () =>
   expect([...new Set(booked)]).toEqual(ids);
 });
 
-test("a source that has reached the end of its log passes on a single new payment", async () => {
+test("a source that has reached the end of its log passes on a single new payment", {
+  tags: "slow",
+}, async () => {
   const cluster = await createTestCluster();
   onTestFinished(() => cluster.close());
   const booked = await addSlowLedger(cluster);
@@ -169,7 +175,9 @@ test("a source that has reached the end of its log passes on a single new paymen
   expect(booked).toEqual([0, 1]);
 });
 
-test("a standby continues a feed at the cursor, and repeats at most one range", async () => {
+test("a standby continues a feed at the cursor, and repeats at most one range", {
+  tags: "slow",
+}, async () => {
   const cluster = await createTestCluster();
   onTestFinished(() => cluster.close());
   const booked = await addSlowLedger(cluster);

@@ -44,7 +44,9 @@ test("the first delta of a successor arrives without a dial", async () => {
   expect(first?.ageMs).toBeLessThan(2 * oneWayMs);
 });
 
-test("a reader skips the deltas of a former leader that arrive after those of its successor", async () => {
+test("a reader skips the deltas of a former leader that arrive after those of its successor", {
+  tags: "slow",
+}, async () => {
   const { cluster, leader, term, reader, received } = await setUpFeed();
   const arrived: number[] = [];
   const readAll = async () => {

@@ -105,7 +105,9 @@ function isApplied(increment: Promise<unknown>): Promise<boolean> {
   );
 }
 
-it("an increment is applied exactly if its schema and its options accept the result", async () => {
+it("an increment is applied exactly if its schema and its options accept the result", {
+  tags: "slow",
+}, async () => {
   await using node = await createTestNode({ log: silentLogger });
   let counters = 0;
   for (const [label, schema] of schemas) {
@@ -126,7 +128,9 @@ it("an increment is applied exactly if its schema and its options accept the res
   }
 });
 
-it("concurrent increments of three nodes count once each, and no stored value fails its schema", async () => {
+it("concurrent increments of three nodes count once each, and no stored value fails its schema", {
+  tags: "slow",
+}, async () => {
   await using cluster = await createTestCluster({ latencyMs: [1, 5], log: silentLogger });
   const nodes = [await cluster.addNode(), await cluster.addNode(), await cluster.addNode()];
   const observer = await cluster.addNode();

@@ -5,7 +5,7 @@ import { invoke } from "./invoke.ts";
 
 const idsFor = (query: string): string[] => findProblemPages(query).map(({ id }) => id);
 
-test("every problem is explained in full, within 80 columns", async () => {
+test("every problem is explained in full, within 80 columns", { tags: "slow" }, async () => {
   const wordsOf = (text: string): string => text.replaceAll("**", "").replaceAll(/\s+/g, " ");
   for (const { id, severity, titles, text } of explainedProblems) {
     const { exitCode, out } = await invoke(["explain", id]);

@@ -107,23 +107,26 @@ describe("a caller that knows two leaders", () => {
       expect(await answerers(cluster, caller)).toEqual(["old"]);
     }));
 
-  it.each([0, 100])("follows them with a partial catalog, and after %i other functions", (count) =>
-    inCluster(async (cluster) => {
-      const { old, next } = await threeNodes(cluster);
-      const services = { discovery: discovery({ catalog: "partial" }), functions: functions() };
-      const caller = await cluster.start(services);
-      const serveAll = (node: Node, name: string) => () => {
-        for (let n = 0; n < count; n++) node.functions.serve(defineFunction(`f${n}`), () => {});
-        serve(node, name);
-      };
-      const first = lead(1, serveAll(old, "old"));
-      lead(2, serveAll(next, "next"));
-      expect(await answerers(cluster, caller)).toEqual(["next"]);
-      // The offers of this node stay the same, and only their tokens change.
-      first.lose();
-      lead(3, serveAll(old, "old"));
-      expect(await answerers(cluster, caller)).toEqual(["old"]);
-    }),
+  it.each([0, 100])(
+    "follows them with a partial catalog, and after %i other functions",
+    { tags: "slow" },
+    (count) =>
+      inCluster(async (cluster) => {
+        const { old, next } = await threeNodes(cluster);
+        const services = { discovery: discovery({ catalog: "partial" }), functions: functions() };
+        const caller = await cluster.start(services);
+        const serveAll = (node: Node, name: string) => () => {
+          for (let n = 0; n < count; n++) node.functions.serve(defineFunction(`f${n}`), () => {});
+          serve(node, name);
+        };
+        const first = lead(1, serveAll(old, "old"));
+        lead(2, serveAll(next, "next"));
+        expect(await answerers(cluster, caller)).toEqual(["next"]);
+        // The offers of this node stay the same, and only their tokens change.
+        first.lose();
+        lead(3, serveAll(old, "old"));
+        expect(await answerers(cluster, caller)).toEqual(["old"]);
+      }),
   );
 });
 

@@ -178,24 +178,28 @@ describe("the link between a caller and a handler", () => {
       expect(await answer.promise).toMatchObject({ kind: "answer", value });
     }));
 
-  it("sends no more items than the window has room for, whatever credit the other end grants", () =>
-    inCluster(async (cluster) => {
-      const server = await cluster.node();
-      const Texts = defineFunction("texts", { output: itemsOf<string>() });
-      let produced = 0;
-      server.functions.serve(Texts, async function* () {
-        for (; produced < 100; produced++) yield "x".repeat(64 * 1024);
-      });
-      let received = 0;
-      const { link } = await callByHand(cluster, Texts, ({ kind }) => {
-        if (kind === "item") received++;
-      });
-      await cluster.until(() => received > 0);
-      link.sendData(encodeCallFrame({ kind: "credit", call: 1, bytes: 2 ** 32 - 1 }));
-      await cluster.sleep(5_000);
-      expect(received).toBeGreaterThan(16);
-      expect(produced).toBeLessThan(40);
-    }));
+  it(
+    "sends no more items than the window has room for, whatever credit the other end grants",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const server = await cluster.node();
+        const Texts = defineFunction("texts", { output: itemsOf<string>() });
+        let produced = 0;
+        server.functions.serve(Texts, async function* () {
+          for (; produced < 100; produced++) yield "x".repeat(64 * 1024);
+        });
+        let received = 0;
+        const { link } = await callByHand(cluster, Texts, ({ kind }) => {
+          if (kind === "item") received++;
+        });
+        await cluster.until(() => received > 0);
+        link.sendData(encodeCallFrame({ kind: "credit", call: 1, bytes: 2 ** 32 - 1 }));
+        await cluster.sleep(5_000);
+        expect(received).toBeGreaterThan(16);
+        expect(produced).toBeLessThan(40);
+      }),
+  );
 
   it.each([
     { outputWindow: undefined, items: 16 },

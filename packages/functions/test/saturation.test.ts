@@ -99,14 +99,17 @@ const seeds = [1, 2, 3].slice(0, inject("seedsMax"));
 describe.each(seeds)("a handler that computes after an await (seed %i)", (seed) => {
   const run = (test: (cluster: Cluster) => Promise<void>) => inCluster(test, { seed });
 
-  it.each([1.2, 3])("keeps answering at %d times its capacity, and recovers", (load) =>
-    run(async (cluster) => {
-      const { goodputAt, offer, heavy } = await start(cluster);
-      expect(await goodputAt(load)).toBeGreaterThanOrEqual(0.8);
-      await offer(0.5 * capacity, 1, heavy);
-      const burst = await Promise.all(Array.from({ length: capacity }, () => heavy()));
-      expect(new Set(burst)).toEqual(new Set(["ok"]));
-    }),
+  it.each([1.2, 3])(
+    "keeps answering at %d times its capacity, and recovers",
+    { tags: "slow" },
+    (load) =>
+      run(async (cluster) => {
+        const { goodputAt, offer, heavy } = await start(cluster);
+        expect(await goodputAt(load)).toBeGreaterThanOrEqual(0.8);
+        await offer(0.5 * capacity, 1, heavy);
+        const burst = await Promise.all(Array.from({ length: capacity }, () => heavy()));
+        expect(new Set(burst)).toEqual(new Set(["ok"]));
+      }),
   );
 
   it("notices answers that leave too late, although their handlers have returned in time", () =>
@@ -122,7 +125,7 @@ describe.each(seeds)("a handler that computes after an await (seed %i)", (seed) 
       await Promise.all(burst);
     }));
 
-  it("leaves room for a cheap function beside it", () =>
+  it("leaves room for a cheap function beside it", { tags: "slow" }, () =>
     run(async (cluster) => {
       const { goodputAt, offer, cheap } = await start(cluster);
       const goodput = goodputAt(3);
@@ -130,7 +133,8 @@ describe.each(seeds)("a handler that computes after an await (seed %i)", (seed) 
       const { outcomes } = await offer(30, 9, cheap);
       expect(new Set(await outcomes)).toEqual(new Set(["ok"]));
       expect(await goodput).toBeGreaterThanOrEqual(0.8);
-    }));
+    }),
+  );
 
   it("takes patient calls and those of its own node, and tells the others the remedy", () =>
     run(async (cluster) => {

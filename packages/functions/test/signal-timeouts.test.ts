@@ -16,24 +16,27 @@ function abortInASecond(cluster: Cluster, reason: unknown): AbortSignal {
   return limit.signal;
 }
 
-it.each(seeds)("calls whose signals time out go around a handler that hangs (seed %i)", (seed) =>
-  inCluster(
-    async (cluster) => {
-      for (const handler of [never, () => {}, () => {}])
-        (await cluster.node()).functions.serve(Price, handler);
-      const { functions } = await cluster.node();
-      await functions.when.available(Price, { atLeast: 3 });
-      let failures = 0;
-      for (let second = 0; second < 200; second++) {
-        const signal = abortInASecond(cluster, timeout);
-        const call = functions.call(Price, undefined, { signal }).catch(() => failures++);
-        await Promise.all([call, cluster.sleep(1_000)]);
-      }
-      expect(failures).toBeGreaterThanOrEqual(5);
-      expect(failures).toBeLessThanOrEqual(15); // five open the circuit, and ten trials fit into the rest
-    },
-    { seed, latencyMs: [1, 1] },
-  ),
+it.each(seeds)(
+  "calls whose signals time out go around a handler that hangs (seed %i)",
+  { tags: "slow" },
+  (seed) =>
+    inCluster(
+      async (cluster) => {
+        for (const handler of [never, () => {}, () => {}])
+          (await cluster.node()).functions.serve(Price, handler);
+        const { functions } = await cluster.node();
+        await functions.when.available(Price, { atLeast: 3 });
+        let failures = 0;
+        for (let second = 0; second < 200; second++) {
+          const signal = abortInASecond(cluster, timeout);
+          const call = functions.call(Price, undefined, { signal }).catch(() => failures++);
+          await Promise.all([call, cluster.sleep(1_000)]);
+        }
+        expect(failures).toBeGreaterThanOrEqual(5);
+        expect(failures).toBeLessThanOrEqual(15); // five open the circuit, and ten trials fit into the rest
+      },
+      { seed, latencyMs: [1, 1] },
+    ),
 );
 
 /** Starts two handlers. The preferred handler hangs, and gets every call until its circuit opens. */

@@ -105,7 +105,7 @@ it(
     }),
 );
 
-it("a member whose node takes long to close is not called incompatible", () =>
+it("a member whose node takes long to close is not called incompatible", { tags: "slow" }, () =>
   inCluster(async (cluster) => {
     const lines: string[] = [];
     // This service closes after the groups, so the node still accepts connections when they have ended.
@@ -118,7 +118,8 @@ it("a member whose node takes long to close is not called incompatible", () =>
     await cluster.until(() => members.every(({ status }) => status.value.settled), 60_000);
     await closing.close();
     expect(lines).not.toContain(refused);
-  }));
+  }),
+);
 
 it(
   "a group is upgraded member by member, with one step back, and keeps working",

@@ -21,7 +21,7 @@ describe("members that are not full voters", () => {
       await expect(observer.execute("add", 1)).rejects.toMatchObject({ code: "NO_QUORUM" });
     }));
 
-  it("an observer sees within a second that another member leads", () =>
+  it("an observer sees within a second that another member leads", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const nodes = await cluster.nodes(4);
       const voters = await Promise.all(
@@ -38,7 +38,8 @@ describe("members that are not full voters", () => {
       await cluster.until(() => others.some(({ status }) => status.value.role === "leader"));
       await cluster.until(() => observer.status.value.leader === leaderOf(others).me, 1_000);
       await closing;
-    }));
+    }),
+  );
 
   it.each([
     { seed: 1, reluctant: [2] },
@@ -46,6 +47,7 @@ describe("members that are not full voters", () => {
     { seed: 3, reluctant: [1, 2] },
   ])(
     "a reluctant member leads only if no other member can (seed $seed, $reluctant)",
+    { tags: "slow" },
     ({ seed, reluctant }) =>
       inCluster(
         async (cluster) => {

@@ -109,29 +109,33 @@ const leaderships: [string, Lead][] = [
 ];
 
 describe.each(leaderships)("the function of %s", (_, lead) => {
-  test.each(kinds)("loses %s when it must stop, even if it hangs", async (name, kind) => {
-    await using started = await start();
-    const { cluster, node, other, lines } = started;
-    const feed = await kind.feed(other);
-    const stop = new AbortController();
-    const inLeadership: boolean[] = [];
-    const handle = async (): Promise<void> => {
-      await node.sleep(10);
-      inLeadership.push(currentLeadership() !== undefined);
-    };
-    const ownSignal = new AbortController().signal;
-    await lead(node, () => kind.open(node, handle, ownSignal).then(forever), {
-      signal: stop.signal,
-    });
-    await cluster.advance(2_000);
-    feed();
-    await cluster.advance(2_000);
-    stop.abort();
-    feed();
-    await cluster.advance(2_000);
-    expect(inLeadership).toEqual([true]);
-    expect(lines).toContainEqual(expect.stringMatching(`${name}.* was closed.* node.outside`));
-  });
+  test.each(kinds)(
+    "loses %s when it must stop, even if it hangs",
+    { tags: "slow" },
+    async (name, kind) => {
+      await using started = await start();
+      const { cluster, node, other, lines } = started;
+      const feed = await kind.feed(other);
+      const stop = new AbortController();
+      const inLeadership: boolean[] = [];
+      const handle = async (): Promise<void> => {
+        await node.sleep(10);
+        inLeadership.push(currentLeadership() !== undefined);
+      };
+      const ownSignal = new AbortController().signal;
+      await lead(node, () => kind.open(node, handle, ownSignal).then(forever), {
+        signal: stop.signal,
+      });
+      await cluster.advance(2_000);
+      feed();
+      await cluster.advance(2_000);
+      stop.abort();
+      feed();
+      await cluster.advance(2_000);
+      expect(inLeadership).toEqual([true]);
+      expect(lines).toContainEqual(expect.stringMatching(`${name}.* was closed.* node.outside`));
+    },
+  );
 
   test.each(kinds)("must not only start %s", async (name, kind) => {
     await using started = await start();
@@ -298,32 +302,36 @@ describe("a planned hand-over of an election", () => {
 });
 
 describe.each(kinds.slice(0, 3))("a function that closes %s once it is told to stop", (_, kind) => {
-  test.each([2_000, 40_000])("gives the handlers its own limit of %i ms", async (timeoutMs) => {
-    await using started = await start();
-    const { cluster, node, other } = started;
-    const feed = await kind.feed(other);
-    const stop = new AbortController();
-    const handle = (): Promise<never> => {
-      stop.abort();
-      return forever();
-    };
-    let closeMs = Number.NaN;
-    void node.elect(
-      "boss",
-      async ({ signal }) => {
-        const worker = await kind.open(node, handle);
-        await aborted(signal);
-        const startMs = Number(cluster.now());
-        await worker.close({ timeoutMs });
-        closeMs = Number(cluster.now()) - startMs;
-      },
-      { signal: stop.signal },
-    );
-    await cluster.advance(2_000);
-    feed();
-    await cluster.advance(timeoutMs + 3_000);
-    expect(closeMs).toBeCloseTo(timeoutMs, -3.5);
-  });
+  test.each([2_000, 40_000])(
+    "gives the handlers its own limit of %i ms",
+    { tags: "slow" },
+    async (timeoutMs) => {
+      await using started = await start();
+      const { cluster, node, other } = started;
+      const feed = await kind.feed(other);
+      const stop = new AbortController();
+      const handle = (): Promise<never> => {
+        stop.abort();
+        return forever();
+      };
+      let closeMs = Number.NaN;
+      void node.elect(
+        "boss",
+        async ({ signal }) => {
+          const worker = await kind.open(node, handle);
+          await aborted(signal);
+          const startMs = Number(cluster.now());
+          await worker.close({ timeoutMs });
+          closeMs = Number(cluster.now()) - startMs;
+        },
+        { signal: stop.signal },
+      );
+      await cluster.advance(2_000);
+      feed();
+      await cluster.advance(timeoutMs + 3_000);
+      expect(closeMs).toBeCloseTo(timeoutMs, -3.5);
+    },
+  );
 });
 
 test("another call of lead() does not clear the problem of a function that has returned too early", async () => {
@@ -347,7 +355,9 @@ test("another call of lead() does not clear the problem of a function that has r
   expect(problems()).toEqual([]);
 });
 
-test("a leader that has lost its lease takes no more jobs, and opens nothing new", async () => {
+test("a leader that has lost its lease takes no more jobs, and opens nothing new", {
+  tags: "slow",
+}, async () => {
   await using started = await start();
   const { cluster, node, other } = started;
   const workers = new Set<TestNode>();

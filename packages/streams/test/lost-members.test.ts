@@ -214,14 +214,18 @@ it("a closing producer ends the pause of an item that has crashed the workers of
     expect(state.done.slice(37)).toEqual([13, 23, 33]);
   }));
 
-it("an item that is still fatal costs one more worker when its producer closes, and not all of them", () =>
-  inCluster(async (cluster) => {
-    const state = await startCrashing(cluster, ByDigit, 6, {});
-    await awaitPause(cluster, state);
-    const { crashes } = state;
-    await cluster.within(5_000, state.producer.close());
-    expect(state.crashes).toBe(crashes + 1);
-  }));
+it(
+  "an item that is still fatal costs one more worker when its producer closes, and not all of them",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const state = await startCrashing(cluster, ByDigit, 6, {});
+      await awaitPause(cluster, state);
+      const { crashes } = state;
+      await cluster.within(5_000, state.producer.close());
+      expect(state.crashes).toBe(crashes + 1);
+    }),
+);
 
 it("the key of a fatal item goes on at once when the item is dropped during its pause", () =>
   inCluster(async (cluster) => {
@@ -258,27 +262,33 @@ it("an item that keeps crashing the workers leaves them time for the items of ot
     await cluster.within(10_000, other.flush());
   }));
 
-it("the items of other producers get away from an item that keeps crashing the workers", () =>
-  inCluster(async (cluster) => {
-    const hub = await cluster.node();
-    const done = new Set<number>();
-    for (const item of [fatal, 1, 2, 3]) {
-      const { streams } = await cluster.node();
-      await streams.produce(Count, { requiredGroups: [group] }).send(item, { until: "queued" });
-    }
-    const startWorker = async (): Promise<void> => {
-      const node = await cluster.node();
-      const handle = async (item: number) => {
-        await new Promise<void>((resolve) => node.clock.after(item === fatal ? 300 : 500, resolve));
-        if (item !== fatal) return done.add(item);
-        cluster.kill(node);
-        return hub.clock.after(1_000, () => void startWorker());
+it(
+  "the items of other producers get away from an item that keeps crashing the workers",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const hub = await cluster.node();
+      const done = new Set<number>();
+      for (const item of [fatal, 1, 2, 3]) {
+        const { streams } = await cluster.node();
+        await streams.produce(Count, { requiredGroups: [group] }).send(item, { until: "queued" });
+      }
+      const startWorker = async (): Promise<void> => {
+        const node = await cluster.node();
+        const handle = async (item: number) => {
+          await new Promise<void>((resolve) =>
+            node.clock.after(item === fatal ? 300 : 500, resolve),
+          );
+          if (item !== fatal) return done.add(item);
+          cluster.kill(node);
+          return hub.clock.after(1_000, () => void startWorker());
+        };
+        node.streams.work(Count, group, handle, { concurrency: 8 });
       };
-      node.streams.work(Count, group, handle, { concurrency: 8 });
-    };
-    await startWorker();
-    await cluster.until(() => done.size === 3, 20_000 + fatalItemPauseMs);
-  }));
+      await startWorker();
+      await cluster.until(() => done.size === 3, 20_000 + fatalItemPauseMs);
+    }),
+);
 
 it("after three crashes, an item shares no batch with the items of other producers", () =>
   inCluster(async (cluster) => {

@@ -82,7 +82,7 @@ describe("a list", () => {
       expect(producer.position.sequence).toBe(0);
     }));
 
-  it("may exceed the limit on waiting bytes only alone", () =>
+  it("may exceed the limit on waiting bytes only alone", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const producer = (await cluster.node()).streams.produce(Blobs);
       const large = errorOf(producer.sendMany(Array(17).fill(new Uint8Array(itemBytesMax))));
@@ -90,7 +90,8 @@ describe("a list", () => {
       expect(next).toMatchObject({ code: "OVERLOADED", data: { sent: 0 } });
       await producer.close();
       expect(await large).toHaveProperty("code", "CLOSED");
-    }));
+    }),
+  );
 
   it.each([0, 2])("is not overtaken by what is sent while its item %i is appended", (at) =>
     inCluster(async (cluster) => {

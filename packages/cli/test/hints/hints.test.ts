@@ -29,7 +29,9 @@ function commandsOf(sources: ReadonlyMap<string, string>) {
   );
 }
 
-test("every command in a hint, a remedy or a message parses, and its values are quoted", () => {
+test("every command in a hint, a remedy or a message parses, and its values are quoted", {
+  tags: "slow",
+}, () => {
   const sources = globSync("{packages,apps}/*/src/**/*.{ts,tsx}", { cwd: root })
     .filter((file) => !withoutHints.test(file))
     .map((file) => [join(root, file), readFileSync(join(root, file), "utf8")] as const)

@@ -38,7 +38,9 @@ function copy(sessions: Sessions): Sessions {
 }
 
 describe("sessions", () => {
-  it("the results of all sessions together are bounded in bytes, alike in a restored copy", () => {
+  it("the results of all sessions together are bounded in bytes, alike in a restored copy", {
+    tags: "slow",
+  }, () => {
     const outcomes = [new Uint8Array(200 * 1_024)];
     const keys = Array.from({ length: 100 }, (_, at) => frame(`s${at}`, 1).session);
     const use = (sessions: Sessions, some: readonly string[]): Sessions => {

@@ -79,6 +79,7 @@ describe.each([
 
 it.each(["state", "results"])(
   "a restored member's own copy of a constant is no difference in its %s",
+  { tags: "slow" },
   (place) =>
     withHosts(async (network) => {
       const free = { name: "free", features: ["mail"] };

@@ -25,6 +25,7 @@ async function inLead<Result>(
 
 it.each(["execute", "feed"] as const)(
   "%s() of a former leader's function is refused, unless it is sent outside",
+  { tags: "slow" },
   (method) =>
     withHosts(async (network) => {
       const { leader, next } = await startTrio(network);

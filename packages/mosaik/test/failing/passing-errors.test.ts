@@ -60,7 +60,9 @@ describe.each(kinds)("one passing error of a $kind", ({ wrap }) => {
     expect(await scene.queue.counts()).toMatchObject({ completed: 1 });
   });
 
-  test("does not make the last attempt the trial of an open circuit", async () => {
+  test("does not make the last attempt the trial of an open circuit", {
+    tags: "slow",
+  }, async () => {
     await using scene = await start(1, twice);
     const broken = await scene.addWorker(refuse);
     for (let failures = 0; failures < 16; failures += 2) await scene.failTwice();
@@ -73,7 +75,9 @@ describe.each(kinds)("one passing error of a $kind", ({ wrap }) => {
   });
 });
 
-test("one passing error of a step leaves its handler with its temporary file", async () => {
+test("one passing error of a step leaves its handler with its temporary file", {
+  tags: "slow",
+}, async () => {
   await using scene = await start(1);
   const nodesWithFile = new Set<TestNode>();
   const upload = refuseOnce();
@@ -119,7 +123,7 @@ describe.each(kinds)("the last attempt of a $kind", ({ wrap }) => {
       attempts: 2,
       waiting: 0,
     },
-  ])("$does", async ({ jobs, attempts, waiting }) => {
+  ])("$does", { tags: "slow" }, async ({ jobs, attempts, waiting }) => {
     await using scene = await start(1, { retry: { attempts, backoffMs: 300 } });
     await scene.addBusyWorker(hourMs);
     await scene.addWorker(wrap(refuseBad));

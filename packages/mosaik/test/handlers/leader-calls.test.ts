@@ -45,7 +45,9 @@ async function start(how: "lead" | "elect") {
 }
 
 describe.each(["lead", "elect"] as const)("the callers of a function served in %s", (how) => {
-  test("get an answer within a second of the start of a paused leader's successor", async () => {
+  test("get an answer within a second of the start of a paused leader's successor", {
+    tags: "slow",
+  }, async () => {
     await using scene = await start(how);
     const { cluster, leader, successor } = scene;
     cluster.pause(leader);
@@ -59,7 +61,9 @@ describe.each(["lead", "elect"] as const)("the callers of a function served in %
     cluster.resume(leader);
   });
 
-  test("keep their calls at a closing leader, even beside its successor", async () => {
+  test("keep their calls at a closing leader, even beside its successor", {
+    tags: "slow",
+  }, async () => {
     await using scene = await start(how);
     const { cluster, leader, successor, slow } = scene;
     const answer = scene.submit("slow");

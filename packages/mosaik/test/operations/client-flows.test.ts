@@ -14,7 +14,9 @@ async function reportOf(node: TestNode) {
   return await own.read(ClientSection);
 }
 
-test("each node reports what it adds, what it takes, and which data node it uses", async () => {
+test("each node reports what it adds, what it takes, and which data node it uses", {
+  tags: "slow",
+}, async () => {
   await using cluster = await createTestCluster();
   const [web, worker] = [await cluster.addNode(), await cluster.addNode()];
   const working = (await worker.open(Orders)).work(async (item, run) => {
@@ -46,7 +48,9 @@ test("each node reports what it adds, what it takes, and which data node it uses
   expect((await reportOf(worker)).flows[0]).toMatchObject({ name: "orders", workers: 0 });
 });
 
-test("a worker that has lost its registration in an outage is still reported", async () => {
+test("a worker that has lost its registration in an outage is still reported", {
+  tags: "slow",
+}, async () => {
   await using cluster = await createTestCluster();
   const worker = await cluster.addNode();
   (await worker.open(Orders)).work(() => {});

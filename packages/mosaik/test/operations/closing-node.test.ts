@@ -40,7 +40,9 @@ test("a node that hands over its backlog while it closes is no problem, for an o
   await cluster.advanceUntil(closed);
 });
 
-test("a data node whose storage has closed is still read, and the verdict is as after it has left", async () => {
+test("a data node whose storage has closed is still read, and the verdict is as after it has left", {
+  tags: "slow",
+}, async () => {
   await using cluster = await createTestCluster({ dataNodes: 3 });
   const [old] = cluster.dataNodes;
   invariant(old !== undefined, "the cluster has data nodes");

@@ -8,7 +8,9 @@ import { createTestCluster } from "mosaik/testing";
 import { expect, test } from "vitest";
 import { SimulatedNetwork } from "../../../discovery/test/simulated-network.ts";
 
-test("a watch knows when a problem began, even if its owner did not ask at that time", async () => {
+test("a watch knows when a problem began, even if its owner did not ask at that time", {
+  tags: "slow",
+}, async () => {
   const network = new SimulatedNetwork();
   await network.run(async () => {
     const node = await network.start({

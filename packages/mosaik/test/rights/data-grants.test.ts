@@ -501,22 +501,28 @@ describe("a lease", () => {
     }));
 });
 
-test("a revocation ends a scan, once it has used up the pages that were read early", () =>
-  withDataNode(async ({ scene, db, client }) => {
-    const count = 40_000;
-    await (await db.open(Prices)).setMany(Array.from({ length: count }, (_, at) => [`${at}`, at]));
-    const node = await client("read:collection:prices");
-    let seen = 0;
-    const scan = async () => {
-      for await (const _ of (await node.open(Prices)).keys()) {
-        if (++seen !== 3_500) continue;
-        revokeGrants(scene, node);
-        await scene.world.sleep(1_000);
-      }
-    };
-    expect(await missing(scan())).toBe("read:collection:prices");
-    expect(seen).toBeLessThanOrEqual(8_000);
-  }));
+test(
+  "a revocation ends a scan, once it has used up the pages that were read early",
+  { tags: "slow" },
+  () =>
+    withDataNode(async ({ scene, db, client }) => {
+      const count = 40_000;
+      await (await db.open(Prices)).setMany(
+        Array.from({ length: count }, (_, at) => [`${at}`, at]),
+      );
+      const node = await client("read:collection:prices");
+      let seen = 0;
+      const scan = async () => {
+        for await (const _ of (await node.open(Prices)).keys()) {
+          if (++seen !== 3_500) continue;
+          revokeGrants(scene, node);
+          await scene.world.sleep(1_000);
+        }
+      };
+      expect(await missing(scan())).toBe("read:collection:prices");
+      expect(seen).toBeLessThanOrEqual(8_000);
+    }),
+);
 
 test("a revocation ends watches and waits within a second, with the grant that they lack", () =>
   withDataNode(async ({ scene, db, client }) => {

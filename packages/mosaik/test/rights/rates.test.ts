@@ -32,17 +32,21 @@ async function secondsOf(
   return Math.round((clock.monotonic() - startMs) / 1_000);
 }
 
-test("requests above the rate wait in order, for longer than their timeout, and cost no lock", () =>
-  withLimits([{ requestsPerSecond: 1 }], async (client, scene) => {
-    const counts = await client.open(Counts);
-    const lock = await client.lock("door");
-    await scene.world.sleep(1_000);
-    let last = 0;
-    const increment = async () => expect(await counts.increment("a")).toBe(++last);
-    expect(await secondsOf(scene, 16, increment)).toBe(15);
-    expect(await secondsOf(scene, 16, () => counts.get("a"))).toBe(15);
-    expect(lock.signal.aborted).toBe(false);
-  }));
+test(
+  "requests above the rate wait in order, for longer than their timeout, and cost no lock",
+  { tags: "slow" },
+  () =>
+    withLimits([{ requestsPerSecond: 1 }], async (client, scene) => {
+      const counts = await client.open(Counts);
+      const lock = await client.lock("door");
+      await scene.world.sleep(1_000);
+      let last = 0;
+      const increment = async () => expect(await counts.increment("a")).toBe(++last);
+      expect(await secondsOf(scene, 16, increment)).toBe(15);
+      expect(await secondsOf(scene, 16, () => counts.get("a"))).toBe(15);
+      expect(lock.signal.aborted).toBe(false);
+    }),
+);
 
 test("the lowest rate applies until its ticket is revoked", () =>
   withLimits([{ requestsPerSecond: 10 }, {}, { requestsPerSecond: 20 }], async (client, scene) => {

@@ -59,7 +59,9 @@ it("a running call goes on when its caller's ticket is replaced and then revoked
   });
 });
 
-it("a ticket counts whenever it is added, also in the middle of the handshake", async () => {
+it("a ticket counts whenever it is added, also in the middle of the handshake", {
+  tags: "slow",
+}, async () => {
   const scene = new Scene();
   await scene.play(async () => {
     const bank = await scene.start();

@@ -64,29 +64,33 @@ describe.each(["default", "events"])("in the space %s", (space) => {
     }));
 });
 
-test("only an operator moves data, and grants hold after the move as before", () =>
-  withSpaces(async (client, db) => {
-    const Prices = defineMap("prices", { schema: z.number() });
-    await (await db.open(Prices)).set("nail", 3);
-    const prices = await (await client("read:collection:prices")).open(Prices);
-    const request = { collections: ["prices"], to: "events" };
-    const owner = await client(
-      "list:data",
-      "read:collection:*",
-      "write:collection:*",
-      "manage:collection:*",
-    );
-    expect(await missing(moveData(owner.data.client, request))).toBe("operate:node");
-    expect(await describeCollection(db.data, "prices")).not.toHaveProperty("space");
+test(
+  "only an operator moves data, and grants hold after the move as before",
+  { tags: "slow" },
+  () =>
+    withSpaces(async (client, db) => {
+      const Prices = defineMap("prices", { schema: z.number() });
+      await (await db.open(Prices)).set("nail", 3);
+      const prices = await (await client("read:collection:prices")).open(Prices);
+      const request = { collections: ["prices"], to: "events" };
+      const owner = await client(
+        "list:data",
+        "read:collection:*",
+        "write:collection:*",
+        "manage:collection:*",
+      );
+      expect(await missing(moveData(owner.data.client, request))).toBe("operate:node");
+      expect(await describeCollection(db.data, "prices")).not.toHaveProperty("space");
 
-    const operator = await client("operate:node");
-    let callingOff: PromiseLike<unknown> | undefined;
-    const onProgress = (): void => {
-      callingOff ??= missing(cancelMove(owner.data.client, "default"));
-    };
-    await moveData(operator.data.client, request, { onProgress });
-    expect(await callingOff).toBe("operate:node");
-    expect(await describeCollection(db.data, "prices")).toMatchObject({ space: "events" });
-    expect(await prices.get("nail")).toBe(3);
-    expect(await missing(prices.set("nail", 4))).toBe("write:collection:prices");
-  }));
+      const operator = await client("operate:node");
+      let callingOff: PromiseLike<unknown> | undefined;
+      const onProgress = (): void => {
+        callingOff ??= missing(cancelMove(owner.data.client, "default"));
+      };
+      await moveData(operator.data.client, request, { onProgress });
+      expect(await callingOff).toBe("operate:node");
+      expect(await describeCollection(db.data, "prices")).toMatchObject({ space: "events" });
+      expect(await prices.get("nail")).toBe(3);
+      expect(await missing(prices.set("nail", 4))).toBe("write:collection:prices");
+    }),
+);

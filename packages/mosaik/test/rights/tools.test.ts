@@ -16,34 +16,38 @@ function inScene(test: (scene: Scene) => Promise<void>): Promise<void> {
   return scene.play(() => test(scene));
 }
 
-it("a data node without the grant is an ordinary peer to the tools, also after it has disappeared", () =>
-  inScene(async (scene) => {
-    const tool = await scene.start();
-    const laptop = await scene.visit(guest, keeping);
-    laptop.raw.diagnostics.problems().set(SpaceFull, { space: "default" }, "it is full");
-    await scene.world.sleep(5_000);
-    using watch = watchNetwork(tool);
-    expect(await watch.settle()).toMatchObject({ groups: [], problems: [] });
-    const report = watch.reports.find(({ peer }) => peer === laptop.peer);
-    expect(report?.groups).toEqual({});
-    expect(report).not.toHaveProperty("dataNode");
-    expect(report).not.toHaveProperty("placement");
-    expect(await watch.whyNotStop(laptop.peer, { timeoutMs: 0 })).toMatch(/^no data node/);
+it(
+  "a data node without the grant is an ordinary peer to the tools, also after it has disappeared",
+  { tags: "slow" },
+  () =>
+    inScene(async (scene) => {
+      const tool = await scene.start();
+      const laptop = await scene.visit(guest, keeping);
+      laptop.raw.diagnostics.problems().set(SpaceFull, { space: "default" }, "it is full");
+      await scene.world.sleep(5_000);
+      using watch = watchNetwork(tool);
+      expect(await watch.settle()).toMatchObject({ groups: [], problems: [] });
+      const report = watch.reports.find(({ peer }) => peer === laptop.peer);
+      expect(report?.groups).toEqual({});
+      expect(report).not.toHaveProperty("dataNode");
+      expect(report).not.toHaveProperty("placement");
+      expect(await watch.whyNotStop(laptop.peer, { timeoutMs: 0 })).toMatch(/^no data node/);
 
-    const client = await inspectPeer(tool, laptop.peer, {});
-    const metrics = Object.entries(await client.read(MetricsSection));
-    const ofData = metrics.filter(([name]) => /^mosaik_(keyspace|groups?)_/.test(name));
-    expect(ofData.flatMap(([, { numbers }]) => Object.keys(numbers))).toEqual([]);
-    laptop.raw.diagnostics.emit("last", {});
-    for await (const event of client.events()) {
-      expect(event).not.toHaveProperty("facts.group");
-      if (event.kind === "event" && event.name === "last") break;
-    }
+      const client = await inspectPeer(tool, laptop.peer, {});
+      const metrics = Object.entries(await client.read(MetricsSection));
+      const ofData = metrics.filter(([name]) => /^mosaik_(keyspace|groups?)_/.test(name));
+      expect(ofData.flatMap(([, { numbers }]) => Object.keys(numbers))).toEqual([]);
+      laptop.raw.diagnostics.emit("last", {});
+      for await (const event of client.events()) {
+        expect(event).not.toHaveProperty("facts.group");
+        if (event.kind === "event" && event.name === "last") break;
+      }
 
-    scene.network.partition([tool.peer], [laptop.peer]);
-    await scene.world.sleep(30_000);
-    expect(watch.assess().missing.map(spacesOffered)).toEqual([[]]);
-  }));
+      scene.network.partition([tool.peer], [laptop.peer]);
+      await scene.world.sleep(30_000);
+      expect(watch.assess().missing.map(spacesOffered)).toEqual([[]]);
+    }),
+);
 
 it("the problems of other peers name their source, and have no control characters", () =>
   inScene(async (scene) => {

@@ -528,7 +528,9 @@ describe("a move refuses", () => {
       await expect(move(spaces, { to, locks: [pattern] })).rejects.toThrow("the 16 names");
   });
 
-  test("to part a collection from its partner, however many earlier partners are gone", async () => {
+  test("to part a collection from its partner, however many earlier partners are gone", {
+    tags: "slow",
+  }, async () => {
     lowerLimits(moveLimits, { names: 2 });
     const spaces = await twoSpaces();
     for (const name of ["a", "b", "stock"]) {

@@ -7,7 +7,9 @@ const dayMs = 86_400_000;
 const Parcels = defineQueue("parcels", { schema: z.null() });
 const Paid = defineSignal("paid", { schema: z.string() });
 
-test("after seven days a declined job is a dead letter with its steps in effect, and a retry continues it", async () => {
+test("after seven days a declined job is a dead letter with its steps in effect, and a retry continues it", {
+  tags: "slow",
+}, async () => {
   await using node = await createTestNode();
   const orders = await node.open(defineQueue("orders", { schema: z.string() }));
   const parcels = await node.open(Parcels);

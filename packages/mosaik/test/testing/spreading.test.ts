@@ -41,7 +41,9 @@ it("counts skipped time towards the 20 seconds after which a candidate gets its 
   expect([first.leads.size, second.leads.size]).toEqual(shares);
 });
 
-it("counts skipped time towards the wait of a candidate whose function has thrown", async () => {
+it("counts skipped time towards the wait of a candidate whose function has thrown", {
+  tags: "slow",
+}, async () => {
   await using cluster = await createTestCluster({ dataNodes: 1, log: silentLogger });
   await addCandidate(cluster);
   await cluster.advance(5_000);

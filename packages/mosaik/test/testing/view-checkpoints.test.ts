@@ -6,7 +6,9 @@ import { createTestCluster } from "../../src/testing.ts";
 
 const Pages = defineEventLog("pages", { schema: z.string() });
 
-test("a view saves during a long first fold, and its gauge shows the lag meanwhile", async () => {
+test("a view saves during a long first fold, and its gauge shows the lag meanwhile", {
+  tags: "slow",
+}, async () => {
   await using cluster = await createTestCluster({ dataNodes: 1, log: silentLogger });
   const node = await cluster.addNode();
   const pages = await node.open(Pages);
@@ -29,7 +31,9 @@ test("a view saves during a long first fold, and its gauge shows the lag meanwhi
   expect(await lag()).toBe(0);
 });
 
-test("a distant view loads its checkpoint in fewer round trips than it has chunks", async () => {
+test("a distant view loads its checkpoint in fewer round trips than it has chunks", {
+  tags: "slow",
+}, async () => {
   await using cluster = await createTestCluster({
     dataNodes: 1,
     latencyMs: [75, 75],

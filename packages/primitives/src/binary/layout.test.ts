@@ -19,7 +19,7 @@ const order = layout.struct({
   payment: layout.variant("kind", { cash: {}, card: { token: layout.nullable(layout.bytes()) } }),
 });
 
-test("reads back what it has written, and refuses every shorter prefix", () => {
+test("reads back what it has written, and refuses every shorter prefix", { tags: "slow" }, () => {
   const key = fc.uint8Array().map((bytes) => String.fromCharCode(...bytes));
   const orders = fc.record({
     id: fc.maxSafeNat(),

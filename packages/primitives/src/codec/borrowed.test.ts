@@ -11,7 +11,9 @@ function outcomeOf(encode: () => Uint8Array): unknown {
   }
 }
 
-test("borrowed bytes are those of the codec, also at the size where the buffer is too small", () => {
+test("borrowed bytes are those of the codec, also at the size where the buffer is too small", {
+  tags: "slow",
+}, () => {
   const examples = [21_839, 21_840, 21_841, 21_850].map((length): [unknown] => [
     "€".repeat(length),
   ]);

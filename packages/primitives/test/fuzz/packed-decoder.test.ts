@@ -27,7 +27,9 @@ function varint(value: number): number[] {
 }
 
 describe("the decoder of packed values", () => {
-  it("refuses damaged bytes, or returns a value that superjson could have delivered", () => {
+  it("refuses damaged bytes, or returns a value that superjson could have delivered", {
+    tags: "slow",
+  }, () => {
     const prototypeKeys = Reflect.ownKeys(Object.prototype);
     fc.assert(
       fc.property(

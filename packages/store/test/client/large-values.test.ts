@@ -29,6 +29,7 @@ function keepingCodec(kept: Uint8Array[]): Codec {
 
 test.each(["default", "raw", "keeping"] as const)(
   "the bytes that an application passes and gets stay whole through a failover, with the %s codec",
+  { tags: "slow" },
   (name) =>
     inCluster(async (cluster) => {
       const seen: Uint8Array[] = [];
@@ -92,20 +93,24 @@ test("a transaction reads the large value that it has set, also in its next atte
     expect([attempts, isWhole(read, 1), isWhole(await files.get("a"), 1)]).toEqual([2, true, true]);
   }));
 
-test("the leader and its followers free the entries that have left the memory of their logs", () =>
-  inCluster(async (cluster) => {
-    const files = await leaderOf(await cluster.dataNodes()).open(defineMap("files", { schema }));
-    const applying = vi.spyOn(KeyspaceMachine.prototype, "apply");
-    onTestFinished(() => applying.mockRestore());
-    await files.set("first", largeValue(0));
-    await cluster.sleep(1_000);
-    const writes = applying.mock.calls.flatMap(([command]) =>
-      command.kind === "frame" && command.frame.writes.length > valueBytes
-        ? [command.frame.writes]
-        : [],
-    );
-    for (let n = 1; n < 5; n++) await files.set("later", largeValue(n));
-    await cluster.sleep(1_000);
-    expect(writes.map(({ length }) => length)).toEqual([0, 0, 0]);
-    expect(isWhole(await files.get("first"), 0)).toBe(true);
-  }));
+test(
+  "the leader and its followers free the entries that have left the memory of their logs",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const files = await leaderOf(await cluster.dataNodes()).open(defineMap("files", { schema }));
+      const applying = vi.spyOn(KeyspaceMachine.prototype, "apply");
+      onTestFinished(() => applying.mockRestore());
+      await files.set("first", largeValue(0));
+      await cluster.sleep(1_000);
+      const writes = applying.mock.calls.flatMap(([command]) =>
+        command.kind === "frame" && command.frame.writes.length > valueBytes
+          ? [command.frame.writes]
+          : [],
+      );
+      for (let n = 1; n < 5; n++) await files.set("later", largeValue(n));
+      await cluster.sleep(1_000);
+      expect(writes.map(({ length }) => length)).toEqual([0, 0, 0]);
+      expect(isWhole(await files.get("first"), 0)).toBe(true);
+    }),
+);

@@ -33,27 +33,35 @@ async function warmClient(cluster: Cluster) {
 }
 
 describe("a series to distant data nodes", () => {
-  test("takes far fewer round trips than it has parts, and a later write follows it", () =>
-    inCluster(async (cluster) => {
-      const servers = await cluster.dataNodes(1);
-      const { lines } = await warmClient(cluster);
-      await cluster.within(6 * 40, Promise.all([lines.pushMany(partsOf(24)), lines.push("24")]));
-      expect(await stored(leaderOf(servers))).toEqual(upTo(25));
-    }, distant));
+  test(
+    "takes far fewer round trips than it has parts, and a later write follows it",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const servers = await cluster.dataNodes(1);
+        const { lines } = await warmClient(cluster);
+        await cluster.within(6 * 40, Promise.all([lines.pushMany(partsOf(24)), lines.push("24")]));
+        expect(await stored(leaderOf(servers))).toEqual(upTo(25));
+      }, distant),
+  );
 
-  test("applies no part after one that a full space has refused, and says what it has written", () =>
-    inCluster(async (cluster) => {
-      const server = await cluster.dataNode({ founders: 1, quotaBytes: 4_000_000 });
-      const { lines } = await warmClient(cluster);
-      // Every other part is small, and would still fit.
-      const values = partsOf(24, 400_000).map((one, at) => (at % 2 === 0 ? one : one.trim()));
-      const pushing = lines.pushMany(values).catch((error: unknown) => error);
-      await lines.push("-1");
-      const found = await stored(server);
-      const written = found.length - 1;
-      expect(await pushing).toMatchObject({ code: "QUOTA_EXCEEDED", data: { written } });
-      expect(found).toEqual([...upTo(written), -1]);
-    }, distant));
+  test(
+    "applies no part after one that a full space has refused, and says what it has written",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const server = await cluster.dataNode({ founders: 1, quotaBytes: 4_000_000 });
+        const { lines } = await warmClient(cluster);
+        // Every other part is small, and would still fit.
+        const values = partsOf(24, 400_000).map((one, at) => (at % 2 === 0 ? one : one.trim()));
+        const pushing = lines.pushMany(values).catch((error: unknown) => error);
+        await lines.push("-1");
+        const found = await stored(server);
+        const written = found.length - 1;
+        expect(await pushing).toMatchObject({ code: "QUOTA_EXCEEDED", data: { written } });
+        expect(found).toEqual([...upTo(written), -1]);
+      }, distant),
+  );
 
   test("leaves a beginning when it is aborted", () =>
     inCluster(async (cluster) => {
@@ -71,7 +79,7 @@ describe("a series to distant data nodes", () => {
       expect(found.length).toBeLessThan(30);
     }, distant));
 
-  test("applies each part once if the leader dies with the answers", () =>
+  test("applies each part once if the leader dies with the answers", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const servers = await cluster.dataNodes();
       const { node, lines } = await warmClient(cluster);
@@ -82,23 +90,28 @@ describe("a series to distant data nodes", () => {
       cluster.kill(leader);
       await pushing;
       expect(await stored(node)).toEqual(upTo(12));
-    }, distant));
+    }, distant),
+  );
 
-  test("reports only confirmed parts as written when its outcome is unknown", () =>
-    inCluster(async (cluster) => {
-      const server = leaderOf(await cluster.dataNodes(1));
-      const { node, lines } = await warmClient(cluster);
-      const pushing = lines.pushMany(partsOf(60)).catch((error: unknown) => error);
-      await cluster.sleep(50);
-      using _deaf = cluster.memory.partitionOneWay([server.peer], [node.peer]);
-      const error = await pushing;
-      const found = await stored(server);
-      const written = expect.toSatisfy((count: number) => count > 0 && count < found.length - 1);
-      expect(error).toMatchObject({ code: "UNKNOWN_OUTCOME", data: { written } });
-      expect(found).toEqual(upTo(found.length));
-    }, distant));
+  test(
+    "reports only confirmed parts as written when its outcome is unknown",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const server = leaderOf(await cluster.dataNodes(1));
+        const { node, lines } = await warmClient(cluster);
+        const pushing = lines.pushMany(partsOf(60)).catch((error: unknown) => error);
+        await cluster.sleep(50);
+        using _deaf = cluster.memory.partitionOneWay([server.peer], [node.peer]);
+        const error = await pushing;
+        const found = await stored(server);
+        const written = expect.toSatisfy((count: number) => count > 0 && count < found.length - 1);
+        expect(error).toMatchObject({ code: "UNKNOWN_OUTCOME", data: { written } });
+        expect(found).toEqual(upTo(found.length));
+      }, distant),
+  );
 
-  test("follows its collection into another space", () =>
+  test("follows its collection into another space", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const source = await cluster.dataNode({ founders: 1 });
       const target = await cluster.dataNode({ founders: 1, space: "other" });
@@ -116,18 +129,23 @@ describe("a series to distant data nodes", () => {
       );
       await pushing;
       expect(await stored(target)).toEqual(upTo(20));
-    }, distant));
+    }, distant),
+  );
 
-  test("is refused as a whole if the callback of a transaction waits for it", () =>
-    inCluster(async (cluster) => {
-      await cluster.dataNodes(1);
-      const { node, lines } = await warmClient(cluster);
-      const running = node.transaction(async () => {
-        await lines.pushMany(partsOf(3));
-      });
-      await expect(running).rejects.toThrow("the callback of a transaction waits for a write");
-      expect(await stored(node)).toEqual([]);
-    }, distant));
+  test(
+    "is refused as a whole if the callback of a transaction waits for it",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        await cluster.dataNodes(1);
+        const { node, lines } = await warmClient(cluster);
+        const running = node.transaction(async () => {
+          await lines.pushMany(partsOf(3));
+        });
+        await expect(running).rejects.toThrow("the callback of a transaction waits for a write");
+        expect(await stored(node)).toEqual([]);
+      }, distant),
+  );
 });
 
 test.each([

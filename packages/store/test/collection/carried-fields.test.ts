@@ -183,7 +183,7 @@ test.each<[string, Write, changes: object | "refused"]>([
     }),
     { a: undefined, d: rebuilt(a) },
   ],
-])("an old release gets the documented outcome of %s", (_, write, changes) =>
+])("an old release gets the documented outcome of %s", { tags: "slow" }, (_, write, changes) =>
   withOrders(async (orders, raw, node) => {
     if (changes === "refused") await expect(write(orders, node)).rejects.toMatchObject(refusal);
     else await write(orders, node);

@@ -49,25 +49,28 @@ function levelOf({ dataNode }: Server) {
 test.each([
   ["in files", {}],
   ["in memory", { engine: undefined }],
-])("a data node with its data %s refuses to lose the last write before a kill", (_, options) =>
-  inCluster(async (cluster) => {
-    const node = await cluster.dataNode({ founders: 1, ...options });
-    // Replaying these takes several turns, in which a lone data node could elect itself.
-    const photos = await node.open(Photos);
-    for (let count = 0; count < 8; count++) await photos.set(String(count), "x".repeat(200_000));
-    await (await node.open(Stock)).increment("nail", 42);
-    cluster.kill(node);
-    for (let count = 0; count < 3; count++)
-      await expect(cluster.restart(node, {}, changedInput)).rejects.toMatchObject(refusal);
+])(
+  "a data node with its data %s refuses to lose the last write before a kill",
+  { tags: "slow" },
+  (_, options) =>
+    inCluster(async (cluster) => {
+      const node = await cluster.dataNode({ founders: 1, ...options });
+      // Replaying these takes several turns, in which a lone data node could elect itself.
+      const photos = await node.open(Photos);
+      for (let count = 0; count < 8; count++) await photos.set(String(count), "x".repeat(200_000));
+      await (await node.open(Stock)).increment("nail", 42);
+      cluster.kill(node);
+      for (let count = 0; count < 3; count++)
+        await expect(cluster.restart(node, {}, changedInput)).rejects.toMatchObject(refusal);
 
-    // The refused release has raised no level, so the remedy of its error works.
-    const back = await cluster.restart(node, {}, previous);
-    expect(await (await back.open(Stock)).get("nail")).toBe(42);
-    await back.close(); // which leaves nothing to replay
-    const upgraded = await cluster.restart(node, {}, changedInput);
-    expect(await (await upgraded.open(Stock)).get("nail")).toBe(42);
-    expect(levelOf(upgraded)).toBe(nextLevel);
-  }),
+      // The refused release has raised no level, so the remedy of its error works.
+      const back = await cluster.restart(node, {}, previous);
+      expect(await (await back.open(Stock)).get("nail")).toBe(42);
+      await back.close(); // which leaves nothing to replay
+      const upgraded = await cluster.restart(node, {}, changedInput);
+      expect(await (await upgraded.open(Stock)).get("nail")).toBe(42);
+      expect(levelOf(upgraded)).toBe(nextLevel);
+    }),
 );
 
 test("no space raises its level if another space of the data node is refused", () =>
@@ -125,7 +128,7 @@ test("the hash of the results outlives a power failure", () =>
     expect(await (await back.open(Stock)).get("nail")).toBe(42);
   }));
 
-test("the hash of the results is synced even if the disk is never idle", () =>
+test("the hash of the results is synced even if the disk is never idle", { tags: "slow" }, () =>
   inCluster(async (cluster) => {
     const disk = new MemoryDisk({
       onCall: async ({ kind }) => {
@@ -149,7 +152,8 @@ test("the hash of the results is synced even if the disk is never idle", () =>
     disk.crash("dropped");
     expect(answered).toBeGreaterThan(100);
     await expect(cluster.restart(node, {}, changedInput)).rejects.toMatchObject(refusal);
-  }));
+  }),
+);
 
 test("a release that only rewords a refusal replays the journal", () =>
   inCluster(async (cluster) => {
@@ -175,36 +179,42 @@ test("a release that only rewords a refusal replays the journal", () =>
     expect(await (await upgraded.open(Stock)).get("nail")).toBe(1);
   }));
 
-test("a data node whose replay is refused does not let the others raise the level", () =>
-  inCluster(async (cluster) => {
-    const sound = releaseWith({});
-    const others = [await cluster.dataNode(sound), await cluster.dataNode(sound)];
-    const disk = { latencyMs: 0 };
-    const onCall = async () => {
-      if (disk.latencyMs > 0) await cluster.sleep(disk.latencyMs);
-      return "done" as const;
-    };
-    const slowDisk = new MemoryDisk({ onCall });
-    // Without an engine, the replay begins with a snapshot, whose loading leaves time to meet the others.
-    const options = { engine: undefined, storage: memoryStorage({ disk: slowDisk }) };
-    const first = await cluster.dataNode(options);
-    await (await first.open(Stock)).increment("nail", 1);
-    await first.close();
-    const last = await cluster.restart(first);
-    await (await last.open(Stock)).increment("nail", 1);
-    await cluster.sleep(1_000); // until it has applied the write, which another data node may have acknowledged
-    cluster.kill(last);
-    slowDisk.kill();
-    await cluster.until(() => others.some(({ dataNode }) => dataNode.group.status.value.isLeader));
-    disk.latencyMs = 1_000;
-    await expect(cluster.restart(last, {}, changedInput)).rejects.toMatchObject(refusal);
-    disk.latencyMs = 0;
-    await cluster.sleep(5_000);
-    expect(levelOf(leaderOf(others))).toBe(latestLevel);
-    const back = await cluster.restart(last, {}, previous);
-    await cluster.until(() => back.dataNode.settled, 30_000);
-    expect(await (await back.open(Stock)).get("nail")).toBe(2);
-  }));
+test(
+  "a data node whose replay is refused does not let the others raise the level",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const sound = releaseWith({});
+      const others = [await cluster.dataNode(sound), await cluster.dataNode(sound)];
+      const disk = { latencyMs: 0 };
+      const onCall = async () => {
+        if (disk.latencyMs > 0) await cluster.sleep(disk.latencyMs);
+        return "done" as const;
+      };
+      const slowDisk = new MemoryDisk({ onCall });
+      // Without an engine, the replay begins with a snapshot, whose loading leaves time to meet the others.
+      const options = { engine: undefined, storage: memoryStorage({ disk: slowDisk }) };
+      const first = await cluster.dataNode(options);
+      await (await first.open(Stock)).increment("nail", 1);
+      await first.close();
+      const last = await cluster.restart(first);
+      await (await last.open(Stock)).increment("nail", 1);
+      await cluster.sleep(1_000); // until it has applied the write, which another data node may have acknowledged
+      cluster.kill(last);
+      slowDisk.kill();
+      await cluster.until(() =>
+        others.some(({ dataNode }) => dataNode.group.status.value.isLeader),
+      );
+      disk.latencyMs = 1_000;
+      await expect(cluster.restart(last, {}, changedInput)).rejects.toMatchObject(refusal);
+      disk.latencyMs = 0;
+      await cluster.sleep(5_000);
+      expect(levelOf(leaderOf(others))).toBe(latestLevel);
+      const back = await cluster.restart(last, {}, previous);
+      await cluster.until(() => back.dataNode.settled, 30_000);
+      expect(await (await back.open(Stock)).get("nail")).toBe(2);
+    }),
+);
 
 test.each([1, 2, 3, 4, 5, 6])(
   "data nodes that are killed together either refuse a changed operation or keep every write (seed %i)",

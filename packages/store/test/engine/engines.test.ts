@@ -188,18 +188,22 @@ describe.each(Object.entries(engines))("the %s engine", (_, open) => {
     }).toThrow("not changed during a scan");
   });
 
-  it.each([false, true])("scans on while other keys are read (reverse: %s)", async (reverse) => {
-    const subject = await open();
-    const keys = Array.from({ length: 300 }, (_, at) => `${1_000 + at}`);
-    for (const key of keys) subject.engine.set(key, entryOf(1));
-    await subject.save();
-    const scanned: Key[] = [];
-    for (const [key] of subject.engine.scan({ reverse }, "1")) {
-      scanned.push(`1${key}`);
-      for (let at = 0; at < 300; at += 10) subject.engine.get(`${1_000 + at}`);
-    }
-    expect(scanned).toEqual(reverse ? keys.toReversed() : keys);
-  });
+  it.each([false, true])(
+    "scans on while other keys are read (reverse: %s)",
+    { tags: "slow" },
+    async (reverse) => {
+      const subject = await open();
+      const keys = Array.from({ length: 300 }, (_, at) => `${1_000 + at}`);
+      for (const key of keys) subject.engine.set(key, entryOf(1));
+      await subject.save();
+      const scanned: Key[] = [];
+      for (const [key] of subject.engine.scan({ reverse }, "1")) {
+        scanned.push(`1${key}`);
+        for (let at = 0; at < 300; at += 10) subject.engine.get(`${1_000 + at}`);
+      }
+      expect(scanned).toEqual(reverse ? keys.toReversed() : keys);
+    },
+  );
 
   it("behaves like a sorted map while checkpoints, snapshots and verifications overlap with writes", {
     tags: "slow",

@@ -93,7 +93,9 @@ test('"drop" leaves out what the schema omits, without a problem', async () => {
   expect(outcome).toEqual({ stored: [{ price: 1 }], problems: [] });
 });
 
-test("a default of the log does not hide that the stream's schema has stripped the field", async () => {
+test("a default of the log does not hide that the stream's schema has stripped the field", {
+  tags: "slow",
+}, async () => {
   const log = { schema: Old.extend({ fee: z.number().default(0) }) };
   const items = [{ price: 1, fee: 5 }];
   expect((await record(items, { log })).problems).toEqual(dropped('"fee"'));

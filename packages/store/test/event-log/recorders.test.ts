@@ -74,19 +74,23 @@ test("a recorder waits for another that has not yet written a run which has just
     expect(await contentsOf(log)).toEqual(range(0, 10));
   }));
 
-test("a recorder that closes leaves no appended items behind, which a dropped log would get back", () =>
-  withLog({}, async (log, cluster, node) => {
-    const feed = (await viewer(cluster)).streams.produce(Numbers);
-    const first = await startRecorder(cluster);
-    await feed.sendMany([0, 1]);
-    await cluster.sleep(100);
-    await first.node.close();
-    await node.data.drop(log.name);
-    await startRecorder(cluster);
-    await feed.send(2);
-    await cluster.sleep(500);
-    expect(await contentsOf(await node.open(numbers()))).toEqual([2]);
-  }));
+test(
+  "a recorder that closes leaves no appended items behind, which a dropped log would get back",
+  { tags: "slow" },
+  () =>
+    withLog({}, async (log, cluster, node) => {
+      const feed = (await viewer(cluster)).streams.produce(Numbers);
+      const first = await startRecorder(cluster);
+      await feed.sendMany([0, 1]);
+      await cluster.sleep(100);
+      await first.node.close();
+      await node.data.drop(log.name);
+      await startRecorder(cluster);
+      await feed.send(2);
+      await cluster.sleep(500);
+      expect(await contentsOf(await node.open(numbers()))).toEqual([2]);
+    }),
+);
 
 test("two recorders on one node fill each other's gaps too", () =>
   withLog({}, async (log, cluster) => {

@@ -59,6 +59,7 @@ test.for([
   { given: undefined, length: 50_000 },
 ])(
   "a job with the id $given and $length characters is still compared after its duplicate window",
+  { tags: "slow" },
   ({ given, length }) =>
     inCluster(async (cluster) => {
       await cluster.dataNode({ founders: 1 });

@@ -49,36 +49,43 @@ async function numbersOf(log: EventLog<z.infer<typeof schema>>): Promise<number[
   return numbers;
 }
 
-test.each([1, 2])("%i recorders write 60 rounds in fewer than 20 round trips", (recorders) =>
-  farApart(async (cluster) => {
-    const log = await (await cluster.dataNode({ founders: 1 })).open(Log);
-    if (recorders > 1) await startRecorder(cluster);
-    const { send, gaps } = await startRecording(cluster);
-    const startMs = cluster.world.elapsedMs;
-    await send(range(0, 240));
-    await untilOffset(cluster, log, 240);
-    expect(cluster.world.elapsedMs - startMs).toBeLessThan(20 * roundTripMs);
-    expect([await numbersOf(log), gaps]).toEqual([range(0, 240), []]);
-  }),
+test.each([1, 2])(
+  "%i recorders write 60 rounds in fewer than 20 round trips",
+  { tags: "slow" },
+  (recorders) =>
+    farApart(async (cluster) => {
+      const log = await (await cluster.dataNode({ founders: 1 })).open(Log);
+      if (recorders > 1) await startRecorder(cluster);
+      const { send, gaps } = await startRecording(cluster);
+      const startMs = cluster.world.elapsedMs;
+      await send(range(0, 240));
+      await untilOffset(cluster, log, 240);
+      expect(cluster.world.elapsedMs - startMs).toBeLessThan(20 * roundTripMs);
+      expect([await numbersOf(log), gaps]).toEqual([range(0, 240), []]);
+    }),
 );
 
-test("a round that fits does not skip the items of an earlier one that a full space has refused", () =>
-  farApart(async (cluster) => {
-    const server = await cluster.dataNode({ founders: 1, quotaBytes: 7_200_000 });
-    const [log, ballast] = [await server.open(Log), await server.open(Ballast)];
-    await ballast.appendMany(range(0, 4).map((n) => ({ value: item(n, 500_000) })));
-    const { send, gaps } = await startRecording(cluster);
-    await send(range(0, 80));
-    await send([80], 500_000);
-    await send(range(81, 90));
-    await cluster.sleep(5_000);
-    expect(await numbersOf(log)).toEqual(range(0, 80));
-    await server.data.drop(ballast.name);
-    await untilOffset(cluster, log, 90);
-    expect([await numbersOf(log), gaps]).toEqual([range(0, 90), []]);
-  }));
+test(
+  "a round that fits does not skip the items of an earlier one that a full space has refused",
+  { tags: "slow" },
+  () =>
+    farApart(async (cluster) => {
+      const server = await cluster.dataNode({ founders: 1, quotaBytes: 7_200_000 });
+      const [log, ballast] = [await server.open(Log), await server.open(Ballast)];
+      await ballast.appendMany(range(0, 4).map((n) => ({ value: item(n, 500_000) })));
+      const { send, gaps } = await startRecording(cluster);
+      await send(range(0, 80));
+      await send([80], 500_000);
+      await send(range(81, 90));
+      await cluster.sleep(5_000);
+      expect(await numbersOf(log)).toEqual(range(0, 80));
+      await server.data.drop(ballast.name);
+      await untilOffset(cluster, log, 90);
+      expect([await numbersOf(log), gaps]).toEqual([range(0, 90), []]);
+    }),
+);
 
-test("a gap between rounds ahead is reported once", () =>
+test("a gap between rounds ahead is reported once", { tags: "slow" }, () =>
   farApart(async (cluster) => {
     const log = await (await cluster.dataNode({ founders: 1 })).open(Log);
     const picky = defineEventLog("items", { schema: schema.refine(({ n }) => n !== 50) });
@@ -86,7 +93,8 @@ test("a gap between rounds ahead is reported once", () =>
     await send(range(0, 100));
     await untilOffset(cluster, log, 99);
     expect([await numbersOf(log), gaps]).toEqual([[...range(0, 50), ...range(51, 100)], [1]]);
-  }));
+  }),
+);
 
 test("a recorder that closes first appends the rounds that are under way", () =>
   farApart(async (cluster) => {

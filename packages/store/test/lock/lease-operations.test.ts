@@ -182,7 +182,7 @@ describe("the first grant of a node's run", () => {
     expect(check(lease)).toBe("ok");
   });
 
-  test("is refused if too many runs hold leases", () => {
+  test("is refused if too many runs hold leases", { tags: "slow" }, () => {
     for (let run = 1; run <= holdersPerPeerMax; run++) space.grant({}, runOfAnn(run));
     expect(outcomeOf(() => space.grant({}, runOfAnn(0)))).toBe("OVERLOADED");
   });

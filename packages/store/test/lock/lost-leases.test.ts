@@ -82,16 +82,20 @@ test("a scheduled run that throws after its lease has run out is repeated", () =
     expect(attempts).toEqual([1, 2]);
   }));
 
-test("a worker starts no further job under a lease that a blocking handler has used up", () =>
-  withQueue({}, async (queue, cluster) => {
-    await queue.addMany([{ value: 1 }, { value: 2, id: "second" }]);
-    const node = await cluster.client();
-    (await node.open(numbers())).work(
-      (value, { attempt }) => {
-        if (value === 1 && attempt === 1) block(node);
-        return attempt;
-      },
-      { concurrency: 2, leaseMs },
-    );
-    expect(await queue.waitFor("second")).toBe(2);
-  }));
+test(
+  "a worker starts no further job under a lease that a blocking handler has used up",
+  { tags: "slow" },
+  () =>
+    withQueue({}, async (queue, cluster) => {
+      await queue.addMany([{ value: 1 }, { value: 2, id: "second" }]);
+      const node = await cluster.client();
+      (await node.open(numbers())).work(
+        (value, { attempt }) => {
+          if (value === 1 && attempt === 1) block(node);
+          return attempt;
+        },
+        { concurrency: 2, leaseMs },
+      );
+      expect(await queue.waitFor("second")).toBe(2);
+    }),
+);

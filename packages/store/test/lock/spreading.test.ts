@@ -34,22 +34,26 @@ async function withLeader(cluster: Cluster, options?: ElectionOptions) {
 }
 
 describe("an election with spread", () => {
-  test("gives a new node its share 20 to 25 seconds after it has joined, and then nothing moves", () =>
-    inCluster(async (cluster) => {
-      const first = await withLeader(cluster);
-      const second = await candidate(cluster);
-      await cluster.sleep(19_900);
-      expect(second.starts).toBe(0);
-      await cluster.sleep(5_100);
-      const share = second.leads.size;
-      expect([share > 0, first.leads.size]).toEqual([true, names.length - share]);
-      await cluster.sleep(30_000);
-      expect([first.starts, second.starts]).toEqual([names.length, share]);
-      // A function that has stepped down has not finished, and takes over again.
-      expect(first.results).toBe(0);
-      await second.node.close();
-      await cluster.until(() => first.leads.size === names.length, 1_000);
-    }));
+  test(
+    "gives a new node its share 20 to 25 seconds after it has joined, and then nothing moves",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const first = await withLeader(cluster);
+        const second = await candidate(cluster);
+        await cluster.sleep(19_900);
+        expect(second.starts).toBe(0);
+        await cluster.sleep(5_100);
+        const share = second.leads.size;
+        expect([share > 0, first.leads.size]).toEqual([true, names.length - share]);
+        await cluster.sleep(30_000);
+        expect([first.starts, second.starts]).toEqual([names.length, share]);
+        // A function that has stepped down has not finished, and takes over again.
+        expect(first.results).toBe(0);
+        await second.node.close();
+        await cluster.until(() => first.leads.size === names.length, 1_000);
+      }),
+  );
 
   test.each([
     ["waits", 1_000],

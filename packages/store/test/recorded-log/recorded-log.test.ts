@@ -114,6 +114,6 @@ test.each<[string, typeof incrementEntry.run]>([
     (table, input, ...rest) =>
       incrementEntry.run(table, { ...input, key: input.key.replace("nail", "nale") }, ...rest),
   ],
-])("a rule that gives another %s fails the replay", (_, run) => {
+])("a rule that gives another %s fails the replay", { tags: "slow" }, (_, run) => {
   expect(() => checkWithIncrement(run)).toThrow(rulesChanged);
 });

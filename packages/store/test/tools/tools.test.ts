@@ -245,7 +245,7 @@ test("a lock is listed with its holder, its token and its waiters", () =>
     expect(await sinceMs()).toBeGreaterThanOrEqual(firstMs + 2_000);
   }));
 
-test("all locks are listed and found by name, beyond the 256 of one answer", () =>
+test("all locks are listed and found by name, beyond the 256 of one answer", { tags: "slow" }, () =>
   inCluster(async (cluster) => {
     const { program, data } = await start(cluster);
     await Promise.all(Array.from({ length: 300 }, (_, at) => program.lock(`a:${at}`)));
@@ -257,7 +257,8 @@ test("all locks are listed and found by name, beyond the 256 of one answer", () 
     expect([total, new Set(locks.map(({ name }) => name)).size]).toEqual([301, 301]);
     expect(locks.at(-1)).toMatchObject({ holder: { peer: program.peer }, waiting: 12 });
     expect(await listLocks(data, { name: "deploy" })).toEqual({ locks: [locks.at(-1)], total: 1 });
-  }));
+  }),
+);
 
 test("a collection with a malformed entry is reported as such, beside the others", () =>
   inCluster(async (cluster) => {

@@ -51,19 +51,23 @@ test.for([
   }),
 );
 
-test("a closing node waits for the last save of a view that nobody has awaited", () =>
-  withLog(hour, async (log, cluster) => {
-    const node = await viewer(cluster);
-    const view = node.views.fold(large(hour));
-    await view.when.reaches((await log.append(0)).offset);
-    await append(log, range(1, 10));
-    await view.catchUp();
-    void view.close();
-    await node.close();
-    const next = (await viewer(cluster)).views.fold(large(hour));
-    await next.when.ready();
-    expect(next.report().checkpoint?.nextOffset).toBe(next.nextOffset);
-  }));
+test(
+  "a closing node waits for the last save of a view that nobody has awaited",
+  { tags: "slow" },
+  () =>
+    withLog(hour, async (log, cluster) => {
+      const node = await viewer(cluster);
+      const view = node.views.fold(large(hour));
+      await view.when.reaches((await log.append(0)).offset);
+      await append(log, range(1, 10));
+      await view.catchUp();
+      void view.close();
+      await node.close();
+      const next = (await viewer(cluster)).views.fold(large(hour));
+      await next.when.ready();
+      expect(next.report().checkpoint?.nextOffset).toBe(next.nextOffset);
+    }),
+);
 
 test("of the views that close together, one saves, so they need room for only one more copy", () =>
   inCluster(async (cluster) => {
@@ -93,7 +97,7 @@ test("a closing view gives up after two silent seconds", () =>
     expect(await Promise.race([closing, cluster.sleep(2_100)])).toBe("closed");
   }));
 
-test("a large view saves at least twice within its retention", () =>
+test("a large view saves at least twice within its retention", { tags: "slow" }, () =>
   withLog(seconds, async (log, cluster) => {
     const view = (await viewer(cluster)).views.fold(large(seconds));
     await append(log, range(0, 15));
@@ -103,7 +107,8 @@ test("a large view saves at least twice within its retention", () =>
       await cluster.sleep(300);
       expect(view.report().checkpoint?.ageMs).toBeLessThan(2_000);
     }
-  }));
+  }),
+);
 
 test("a date that an entry holds twice does not prevent a checkpoint", () =>
   withLog({}, async (log, cluster) => {

@@ -174,20 +174,24 @@ test.each(["answers", "leaves"])(
     }),
 );
 
-test("a view follows frequent deploys, and never counts a feed together with its successor", () =>
-  inCluster(async (cluster) => {
-    await broken(cluster, 0);
-    let feed = await withState(cluster, 100);
-    const view = (await viewer(cluster)).views.fold(Total);
-    await view.when.ready();
-    for (let total = 101; total <= 112; total++) {
-      await feed.node.close();
-      feed = await withState(cluster, total);
-      await cluster.sleep(2_000);
-      expect(view.get()).toBeLessThanOrEqual(total);
-    }
-    expect(view.get()).toBeGreaterThan(101);
-  }));
+test(
+  "a view follows frequent deploys, and never counts a feed together with its successor",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      await broken(cluster, 0);
+      let feed = await withState(cluster, 100);
+      const view = (await viewer(cluster)).views.fold(Total);
+      await view.when.ready();
+      for (let total = 101; total <= 112; total++) {
+        await feed.node.close();
+        feed = await withState(cluster, total);
+        await cluster.sleep(2_000);
+        expect(view.get()).toBeLessThanOrEqual(total);
+      }
+      expect(view.get()).toBeGreaterThan(101);
+    }),
+);
 
 test("refusing feeds that keep appearing do not prolong the wait", () =>
   inCluster(async (cluster) => {

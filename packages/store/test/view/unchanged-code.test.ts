@@ -88,7 +88,9 @@ test("a sampled event is stored with the log's own codec, which may encrypt it",
   expect(encoded).toContainEqual({ id: "last", note: "", isGift: false });
 });
 
-test("a release that gains a field and a counter for it is refused without a new version", async () => {
+test("a release that gains a field and a counter for it is refused without a new version", {
+  tags: "slow",
+}, async () => {
   const before: Release = { schema: Order, reduce: () => ({ orders: 1 }) };
   const after: Release = {
     schema: GiftOrder,
@@ -97,7 +99,9 @@ test("a release that gains a field and a counter for it is refused without a new
   expect(await deploy([before, after])).toBe("INVALID_CONFIG");
 });
 
-test("a release may rely on a new field that the stored events lack, if its results are the same", async () => {
+test("a release may rely on a new field that the stored events lack, if its results are the same", {
+  tags: "slow",
+}, async () => {
   const before: Release = { schema: Order, reduce: () => "false" };
   const after: Release = {
     schema: GiftOrder,
@@ -111,6 +115,7 @@ test.for([
   ["the ninth digit", 0.3, 0.3 + 1e-9, "INVALID_CONFIG"],
 ] as const)(
   "only rounding is no change: results that differ in %s",
+  { tags: "slow" },
   async ([, before, after, outcome]) => {
     const releases = [before, after].map((score) => ({ schema: Order, reduce: () => ({ score }) }));
     expect(await deploy(releases)).toBe(outcome);

@@ -140,7 +140,10 @@ describe.each([
     part: values,
   });
 
-  it("a random edit of a random value changes nothing else", { timeout: 600_000 }, () => {
+  it("a random edit of a random value changes nothing else", {
+    tags: "slow",
+    timeout: 600_000,
+  }, () => {
     const property = fc.property(values, edits, (written, edit) => {
       fc.pre(written !== undefined);
       const before = stored(written, codec);

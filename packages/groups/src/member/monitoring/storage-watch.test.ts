@@ -6,7 +6,9 @@ import { StorageWatch } from "./storage-watch.ts";
 
 const hourMs = 3_600_000;
 
-it("a watch on a log reports low space once, and a damaged log within a day", async () => {
+it("a watch on a log reports low space once, and a damaged log within a day", {
+  tags: "slow",
+}, async () => {
   const world = new World({ seed: 1 });
   const seen: unknown[] = [];
   let place: string | undefined;

@@ -17,17 +17,23 @@ async function run(queue: Queue<number>, value: number, id: string): Promise<voi
 }
 
 describe("the duplicate window", () => {
-  it("keeps a repeated addMany from running jobs that the retention has removed", () =>
-    withQueue({ retain: { jobs: 10 } }, async (queue, cluster) => {
-      let runs = 0;
-      queue.work(() => void runs++, { concurrency: 100 });
-      const jobs = Array.from({ length: 300 }, (_, value) => ({ value, id: `${value}` }));
-      await queue.addMany(jobs.slice(1));
-      await cluster.sleep(1_000);
-      expect(await queue.addMany(jobs)).toEqual(jobs.map(({ id }) => ({ id, isNew: id === "0" })));
-      await cluster.sleep(1_000);
-      expect(runs).toBe(300);
-    }));
+  it(
+    "keeps a repeated addMany from running jobs that the retention has removed",
+    { tags: "slow" },
+    () =>
+      withQueue({ retain: { jobs: 10 } }, async (queue, cluster) => {
+        let runs = 0;
+        queue.work(() => void runs++, { concurrency: 100 });
+        const jobs = Array.from({ length: 300 }, (_, value) => ({ value, id: `${value}` }));
+        await queue.addMany(jobs.slice(1));
+        await cluster.sleep(1_000);
+        expect(await queue.addMany(jobs)).toEqual(
+          jobs.map(({ id }) => ({ id, isNew: id === "0" })),
+        );
+        await cluster.sleep(1_000);
+        expect(runs).toBe(300);
+      }),
+  );
 
   it("counts from the first add, and is not prolonged by repetitions", { tags: "slow" }, () =>
     withQueue({ ...forgetful, duplicateWindowMs: 60_000 }, async (queue, cluster) => {
@@ -147,7 +153,7 @@ describe("a unique name", () => {
 });
 
 describe("a transaction", () => {
-  it("learns for each job whether it is added, also among its own jobs", () =>
+  it("learns for each job whether it is added, also among its own jobs", { tags: "slow" }, () =>
     withQueue({}, async (queue, cluster) => {
       queue.work(hang);
       await queue.add(0, { id: "old", unique: "ann" });
@@ -169,7 +175,8 @@ describe("a transaction", () => {
         "a false",
       ]);
       expect(await queue.counts()).toMatchObject({ running: 1, waiting: 1 });
-    }));
+    }),
+  );
 
   it("learns that the id of a removed job is taken until its duplicate window ends", () =>
     withQueue({ ...forgetful, duplicateWindowMs: 5_000 }, async (queue, cluster) => {

@@ -5,39 +5,43 @@ import { defineQueue, type QueueEvent } from "../../../src/jobs/index.ts";
 import { inCluster } from "../../cluster.ts";
 import { collect, entriesOf, hang, numbers, untilWorkers, withQueue } from "../setup.ts";
 
-it("a job runs once on one of the workers, which take turns, and its result reaches any client", () =>
-  withQueue({}, async (queue, cluster) => {
-    const other = await (await cluster.client()).open(numbers());
-    const runs: number[][] = [[], []];
-    for (const [at, each] of [queue, other].entries()) {
-      each.work((value) => runs[at]?.push(value) && value * 2, { concurrency: 2 });
-    }
-    await untilWorkers(queue, cluster, 2);
-    const jobs = await Promise.all([1, 2, 3, 4].map((value) => queue.add(value)));
-    expect(await Promise.all(jobs.map((job) => other.waitFor(job)))).toEqual([2, 4, 6, 8]);
-    expect(runs.sort()).toEqual([
-      [1, 3],
-      [2, 4],
-    ]);
-    const counts = {
-      waiting: 0,
-      delayed: 0,
-      running: 0,
-      sleeping: 0,
-      completed: 4,
-      failed: 0,
-      declined: 0,
-      cancelled: 0,
-    };
-    expect(await queue.status()).toEqual({
-      mode: "running",
-      workers: 2,
-      counts,
-      totals: { completed: 4, failedAttempts: 0, failed: 0 },
-      stuck: 0,
-      oldestWaitingMs: 0,
-    });
-  }));
+it(
+  "a job runs once on one of the workers, which take turns, and its result reaches any client",
+  { tags: "slow" },
+  () =>
+    withQueue({}, async (queue, cluster) => {
+      const other = await (await cluster.client()).open(numbers());
+      const runs: number[][] = [[], []];
+      for (const [at, each] of [queue, other].entries()) {
+        each.work((value) => runs[at]?.push(value) && value * 2, { concurrency: 2 });
+      }
+      await untilWorkers(queue, cluster, 2);
+      const jobs = await Promise.all([1, 2, 3, 4].map((value) => queue.add(value)));
+      expect(await Promise.all(jobs.map((job) => other.waitFor(job)))).toEqual([2, 4, 6, 8]);
+      expect(runs.sort()).toEqual([
+        [1, 3],
+        [2, 4],
+      ]);
+      const counts = {
+        waiting: 0,
+        delayed: 0,
+        running: 0,
+        sleeping: 0,
+        completed: 4,
+        failed: 0,
+        declined: 0,
+        cancelled: 0,
+      };
+      expect(await queue.status()).toEqual({
+        mode: "running",
+        workers: 2,
+        counts,
+        totals: { completed: 4, failedAttempts: 0, failed: 0 },
+        stuck: 0,
+        oldestWaitingMs: 0,
+      });
+    }),
+);
 
 it.each([
   { jobs: "quick", runMs: 0, shares: [0, 8] },

@@ -89,22 +89,25 @@ describe("a replacement", () => {
       expect(await queue.get("same")).toMatchObject({ value: 2, state: "failed" });
     }));
 
-  it.each([1, 5])("runs instead of the retries of a failing job with %i attempts", (attempts) =>
-    withQueue({ retry: { attempts, backoffMs: 60_000 } }, async (queue, cluster) => {
-      queue.work(async (value) => {
-        await cluster.sleep(1_000);
-        if (value === 1) throw new Error("a bad value");
-        return value;
-      });
-      await queue.add(1, same);
-      await until(queue, cluster, "running");
-      const result = queue.waitFor(await queue.add(2, same));
-      if (attempts > 1) {
-        await cluster.sleep(48_000);
-        expect(await queue.get("same")).toMatchObject({ value: 2, state: "delayed", attempt: 0 });
-      }
-      expect(await cluster.within(attempts > 1 ? 15_000 : 3_000, result)).toBe(2);
-    }),
+  it.each([1, 5])(
+    "runs instead of the retries of a failing job with %i attempts",
+    { tags: "slow" },
+    (attempts) =>
+      withQueue({ retry: { attempts, backoffMs: 60_000 } }, async (queue, cluster) => {
+        queue.work(async (value) => {
+          await cluster.sleep(1_000);
+          if (value === 1) throw new Error("a bad value");
+          return value;
+        });
+        await queue.add(1, same);
+        await until(queue, cluster, "running");
+        const result = queue.waitFor(await queue.add(2, same));
+        if (attempts > 1) {
+          await cluster.sleep(48_000);
+          expect(await queue.get("same")).toMatchObject({ value: 2, state: "delayed", attempt: 0 });
+        }
+        expect(await cluster.within(attempts > 1 ? 15_000 : 3_000, result)).toBe(2);
+      }),
   );
 
   it("starts at once if the job is already in its backoff", () =>

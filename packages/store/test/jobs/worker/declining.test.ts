@@ -39,24 +39,28 @@ async function untilDeclined(queue: Queue<number>, cluster: Cluster, count: numb
 const negatives = (count: number) =>
   Array.from({ length: count }, (_, at) => ({ value: -1 - at, id: `job ${at}` }));
 
-it("a job that its worker cannot read is declined at no cost, and runs on a later worker", () =>
-  withQueue({}, async (queue, cluster) => {
-    await oldWorker(cluster, { retry: { attempts: 1 } });
-    const job = await queue.add(-1);
-    await cluster.sleep(60_000);
-    expect(await queue.get(job.id)).toMatchObject({
-      state: "declined",
-      declineReason: expect.stringContaining("Too small"),
-      attempt: 0,
-      failures: 0,
-      error: undefined,
-    });
-    expect(await collect(queue.jobs("declined"))).toMatchObject([{ id: job.id }]);
-    queue.work((_, run) => run.attempt);
-    expect(await cluster.within(1_000, queue.waitFor(job))).toBe(1);
-    expect(await queue.get(job.id)).not.toHaveProperty("declineReason");
-    expect(await queue.attempts(job.id)).toMatchObject([{ attempt: 1, outcome: "completed" }]);
-  }));
+it(
+  "a job that its worker cannot read is declined at no cost, and runs on a later worker",
+  { tags: "slow" },
+  () =>
+    withQueue({}, async (queue, cluster) => {
+      await oldWorker(cluster, { retry: { attempts: 1 } });
+      const job = await queue.add(-1);
+      await cluster.sleep(60_000);
+      expect(await queue.get(job.id)).toMatchObject({
+        state: "declined",
+        declineReason: expect.stringContaining("Too small"),
+        attempt: 0,
+        failures: 0,
+        error: undefined,
+      });
+      expect(await collect(queue.jobs("declined"))).toMatchObject([{ id: job.id }]);
+      queue.work((_, run) => run.attempt);
+      expect(await cluster.within(1_000, queue.waitFor(job))).toBe(1);
+      expect(await queue.get(job.id)).not.toHaveProperty("declineReason");
+      expect(await queue.attempts(job.id)).toMatchObject([{ attempt: 1, outcome: "completed" }]);
+    }),
+);
 
 it(
   "a declined job is offered once to each worker, and then causes no writes",
@@ -132,22 +136,26 @@ it(
     }),
 );
 
-it("declined jobs keep their places among each other and among the waiting jobs", () =>
-  withQueue({}, async (queue, cluster) => {
-    const old = [await oldWorker(cluster), await oldWorker(cluster, {}, { concurrency: 3 })];
-    await queue.addMany(negatives(6));
-    await queue.add(-7, { priority: 2 });
-    await cluster.sleep(1_000);
-    for (const { worker } of old) await worker.close();
-    await queue.add(1);
-    const last = await queue.add(2);
-    await queue.add(3, { priority: 1, key: "ann" });
-    await queue.add(4, { priority: 1 });
-    const started: number[] = [];
-    queue.work((value) => void started.push(value));
-    await queue.waitFor(last);
-    expect(started).toEqual([-7, 4, 3, -1, -2, -3, -4, -5, -6, 1, 2]);
-  }));
+it(
+  "declined jobs keep their places among each other and among the waiting jobs",
+  { tags: "slow" },
+  () =>
+    withQueue({}, async (queue, cluster) => {
+      const old = [await oldWorker(cluster), await oldWorker(cluster, {}, { concurrency: 3 })];
+      await queue.addMany(negatives(6));
+      await queue.add(-7, { priority: 2 });
+      await cluster.sleep(1_000);
+      for (const { worker } of old) await worker.close();
+      await queue.add(1);
+      const last = await queue.add(2);
+      await queue.add(3, { priority: 1, key: "ann" });
+      await queue.add(4, { priority: 1 });
+      const started: number[] = [];
+      queue.work((value) => void started.push(value));
+      await queue.waitFor(last);
+      expect(started).toEqual([-7, 4, 3, -1, -2, -3, -4, -5, -6, 1, 2]);
+    }),
+);
 
 it("declining uses up no rate limit, and the jobs that are offered later keep it", {
   tags: "slow",

@@ -69,26 +69,30 @@ describe("a transaction that nobody awaits", () => {
       expect([await queue.waitFor(await queue.add(0)), await sum()]).toEqual([1, 1]);
     }));
 
-  it("either decides the outcome of the job or is refused, if it begins just after its handler has returned", () =>
-    withSums(async (queue) => {
-      const outcomes: Promise<string>[] = [];
-      const countAfter = async (ticks: number, run: JobRun) => {
-        for (let left = ticks; left > 0; left--) await Promise.resolve();
-        const failing = count(run, true).then(String, String);
-        outcomes.push(failing);
-      };
-      queue.work(async (ticks, run) => {
-        if (run.attempt > 1) return "failed";
-        await count(run);
-        void countAfter(ticks, run);
-        return "completed";
-      });
-      for (let ticks = 0; ticks < 10; ticks++) {
-        const result = await queue.waitFor(await queue.add(ticks));
-        const isRefused = (await outcomes[ticks])?.includes("had ended");
-        expect(result, `after ${ticks} ticks`).toBe(isRefused ? "completed" : "failed");
-      }
-    }));
+  it(
+    "either decides the outcome of the job or is refused, if it begins just after its handler has returned",
+    { tags: "slow" },
+    () =>
+      withSums(async (queue) => {
+        const outcomes: Promise<string>[] = [];
+        const countAfter = async (ticks: number, run: JobRun) => {
+          for (let left = ticks; left > 0; left--) await Promise.resolve();
+          const failing = count(run, true).then(String, String);
+          outcomes.push(failing);
+        };
+        queue.work(async (ticks, run) => {
+          if (run.attempt > 1) return "failed";
+          await count(run);
+          void countAfter(ticks, run);
+          return "completed";
+        });
+        for (let ticks = 0; ticks < 10; ticks++) {
+          const result = await queue.waitFor(await queue.add(ticks));
+          const isRefused = (await outcomes[ticks])?.includes("had ended");
+          expect(result, `after ${ticks} ticks`).toBe(isRefused ? "completed" : "failed");
+        }
+      }),
+  );
 
   it("is refused if it begins after its step or its handler has ended", () =>
     withSums(async (queue, _cluster, sum) => {
@@ -202,6 +206,7 @@ describe("the key of an aborted handler", () => {
     ["has timed it out", { timeoutMs: 1_000 }],
   ])(
     "stays taken if a worker that %s closes while its report is stuck at a paused leader",
+    { tags: "slow" },
     (_, options) =>
       inCluster(async (cluster) => {
         const dataNodes = await cluster.dataNodes();

@@ -48,12 +48,13 @@ describe("a worker that exchanges its lease", () => {
       expect(next.signal.reason).toMatchObject({ code: "LEASE_LOST" });
     }));
 
-  it("releases the new lease too if it closes meanwhile", () =>
+  it("releases the new lease too if it closes meanwhile", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const { worker, next, answer } = await beginExchange(cluster);
       await Promise.all([worker.release(), answer()]);
       expect(next.signal.reason).toMatchObject({ code: "CLOSED" });
-    }));
+    }),
+  );
 
   it.each([
     ["UNKNOWN_OUTCOME", false],

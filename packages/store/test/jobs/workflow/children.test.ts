@@ -552,31 +552,35 @@ it(
     }),
 );
 
-it("a parent that is retried while its child is undoing its steps gets a fresh run of that child", () =>
-  withFamily({}, async ({ cluster, parents, children, Children, until }) => {
-    const effects: string[] = [];
-    let isBroken = true;
-    children.work(async (_, run) => {
-      await run.step("book", () => void effects.push("book"), {
-        compensate: async () => {
-          await cluster.sleep(2_000);
-          effects.push("undo");
-        },
+it(
+  "a parent that is retried while its child is undoing its steps gets a fresh run of that child",
+  { tags: "slow" },
+  () =>
+    withFamily({}, async ({ cluster, parents, children, Children, until }) => {
+      const effects: string[] = [];
+      let isBroken = true;
+      children.work(async (_, run) => {
+        await run.step("book", () => void effects.push("book"), {
+          compensate: async () => {
+            await cluster.sleep(2_000);
+            effects.push("undo");
+          },
+        });
+        await run.sleep("hold", 5_000);
+        return "booked";
       });
-      await run.sleep("hold", 5_000);
-      return "booked";
-    });
-    parents.work(async (_, run) => {
-      const child = await run.startChild("child", Children, 1);
-      await run.sleep("pause", 500);
-      await run.step("check", () => (isBroken ? refuse() : undefined));
-      return run.waitForChild(child);
-    });
-    const job = await parents.add(0);
-    await until(job.id, "failed");
-    isBroken = false;
-    await parents.retry(job.id);
-    expect(effects).toEqual(["book"]);
-    expect(await outcomeOf(parents.waitFor(job))).toBe("booked");
-    expect(effects).toEqual(["book", "undo", "book"]);
-  }));
+      parents.work(async (_, run) => {
+        const child = await run.startChild("child", Children, 1);
+        await run.sleep("pause", 500);
+        await run.step("check", () => (isBroken ? refuse() : undefined));
+        return run.waitForChild(child);
+      });
+      const job = await parents.add(0);
+      await until(job.id, "failed");
+      isBroken = false;
+      await parents.retry(job.id);
+      expect(effects).toEqual(["book"]);
+      expect(await outcomeOf(parents.waitFor(job))).toBe("booked");
+      expect(effects).toEqual(["book", "undo", "book"]);
+    }),
+);

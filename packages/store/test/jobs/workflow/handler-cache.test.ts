@@ -30,7 +30,7 @@ describe("a full cache", () => {
     });
   });
 
-  it("keeps a run that has taken a lock after it was parked", () => {
+  it("keeps a run that has taken a lock after it was parked", { tags: "slow" }, () => {
     lowerLimits(queueLimits, { cachedHandlers: 2 });
     return withQueue({ retry }, async (queue, cluster) => {
       const node = await cluster.client();

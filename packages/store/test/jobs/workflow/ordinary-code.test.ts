@@ -228,17 +228,21 @@ describe("a step that waits for its next attempt", () => {
 });
 
 describe("a step", () => {
-  it("that hangs uses up its attempts by its timeoutMs, so the handler can fall back", () =>
-    withQueue({}, async (queue) => {
-      const signals: AbortSignal[] = [];
-      queue.work(async (_, run) => {
-        const options = { timeoutMs: 500, retry: { attempts: 2 } };
-        const first = run.step("first", (step) => signals.push(step.signal) && hang(), options);
-        return first.catch((error) => run.step("second", () => error.cause.code));
-      });
-      expect(await queue.waitFor(await queue.add(1))).toBe("TIMEOUT");
-      expect(signals.map(({ reason }) => reason.code)).toEqual(["TIMEOUT", "TIMEOUT"]);
-    }));
+  it(
+    "that hangs uses up its attempts by its timeoutMs, so the handler can fall back",
+    { tags: "slow" },
+    () =>
+      withQueue({}, async (queue) => {
+        const signals: AbortSignal[] = [];
+        queue.work(async (_, run) => {
+          const options = { timeoutMs: 500, retry: { attempts: 2 } };
+          const first = run.step("first", (step) => signals.push(step.signal) && hang(), options);
+          return first.catch((error) => run.step("second", () => error.cause.code));
+        });
+        expect(await queue.waitFor(await queue.add(1))).toBe("TIMEOUT");
+        expect(signals.map(({ reason }) => reason.code)).toEqual(["TIMEOUT", "TIMEOUT"]);
+      }),
+  );
 
   it("with a compensation has no fallback while it may have had an effect", () =>
     withQueue({}, async (queue, cluster) => {

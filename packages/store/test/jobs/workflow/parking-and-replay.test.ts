@@ -173,22 +173,26 @@ describe("steps", () => {
       }),
   );
 
-  it("a loop that catches the errors of its steps does not spin when its worker closes", () =>
-    withQueue({}, async (queue, cluster) => {
-      let rounds = 0;
-      const worker = queue.work(async (_, run) => {
-        // Without the bound, this would block the event loop for ever.
-        for (; rounds < 50_000; rounds++) {
-          try {
-            await run.step(`poll:${rounds}`, failOnce);
-            await run.sleep(`pause:${rounds}`, 60_000);
-          } catch {}
-        }
-      });
-      await untilState(queue, cluster, (await queue.add(1)).id, "sleeping");
-      await worker.close();
-      expect(rounds).toBeLessThan(1_000);
-    }));
+  it(
+    "a loop that catches the errors of its steps does not spin when its worker closes",
+    { tags: "slow" },
+    () =>
+      withQueue({}, async (queue, cluster) => {
+        let rounds = 0;
+        const worker = queue.work(async (_, run) => {
+          // Without the bound, this would block the event loop for ever.
+          for (; rounds < 50_000; rounds++) {
+            try {
+              await run.step(`poll:${rounds}`, failOnce);
+              await run.sleep(`pause:${rounds}`, 60_000);
+            } catch {}
+          }
+        });
+        await untilState(queue, cluster, (await queue.add(1)).id, "sleeping");
+        await worker.close();
+        expect(rounds).toBeLessThan(1_000);
+      }),
+  );
 });
 
 describe("retry", () => {
