@@ -34,9 +34,16 @@ export const releasedCommits: readonly ReleasedCommit[] = [
   },
   {
     commit: "489184b8bf195e9bf1d9f68334c8dc82956f6390",
-    covers: "stored data and wire",
+    covers: "stored data",
     level: 2,
     formatVersion: 2,
+    recordingSha256: "f1261f92d96cbcbc9830811ebd08711ee6b4603d5e14f895a74aac9afabc9161",
+  },
+  {
+    commit: "9b0124bb50de7b375b3f67d24c243d3dd40dfe24",
+    covers: "stored data and wire",
+    level: 2,
+    formatVersion: 3,
     recordingSha256: "f1261f92d96cbcbc9830811ebd08711ee6b4603d5e14f895a74aac9afabc9161",
   },
 ];

@@ -173,7 +173,8 @@ export const answersDeadlineMs = 1_000;
 export const itemsWindowBytes = 1024 * 1024;
 /**
  * The window of a streamed output grows to this many bytes, as a stream has by default, while its link has room. On a full
- * link it does not, because the answers to the caller's other calls wait behind the items.
+ * link it does not, because the answers to the caller's other calls wait behind the items. A caller closes the link at more, so
+ * a larger window needs a new version of the protocol.
  */
 export const outputWindowBytesMax = 4 * 1024 * 1024;
 /**

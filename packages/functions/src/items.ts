@@ -201,7 +201,7 @@ export class ItemReceiver implements AsyncIterableIterator<unknown> {
 
   /**
    * @param stop - Called if the application stops reading before the end.
-   * @param window - The window of a streamed input. An output has the window that its caller has announced.
+   * @param window - The window of a streamed input. The window of an output is its handler's choice.
    */
   constructor(
     decode: (bytes: Uint8Array) => unknown,

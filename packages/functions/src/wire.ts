@@ -16,10 +16,10 @@ const bytes = (min: number, max: number) =>
 const Hello = v.object({
   kind: v.literal("hello"),
   entry: bytes(1, 32 * 1024),
-  // COMPAT(489184b8b): it does not send this, and closes the link at a `finishing` message.
+  // COMPAT(9b0124bb5): its handlers send `finishing` only if this is set.
   readsFinishing: v.optional(v.literal(true)),
-  /** How many bytes of a streamed output may be in flight or unread. */
-  // COMPAT(489184b8b): it does not send this, and closes the link at more than `itemsWindowBytes`.
+  /** Always `outputWindowBytesMax`. */
+  // COMPAT(9b0124bb5): its handlers grow the window of a streamed output only up to this many bytes.
   outputWindow: v.optional(v.pipe(v.number(), v.integer(), v.minValue(itemsWindowBytes))),
 });
 

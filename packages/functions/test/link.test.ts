@@ -40,7 +40,6 @@ async function callByHand(
   cluster: Cluster,
   { id, codec }: FunctionIdentity,
   onFrame: (frame: CallFrame) => void,
-  outputWindow?: number,
 ): Promise<{ readonly node: ManualNode; readonly link: FunctionLink }> {
   const node = await cluster.manual();
   await cluster.within(3_000, node.discovery.when.discovered());
@@ -57,11 +56,7 @@ async function callByHand(
     },
     closed: () => {},
   });
-  link.send({
-    kind: "hello",
-    entry: node.discovery.signedEntry,
-    ...(outputWindow && { outputWindow }),
-  });
+  link.send({ kind: "hello", entry: node.discovery.signedEntry });
   link.send({ kind: "use", slot: 0, function: encodeId(id), codec: codec.id });
   const rest = {
     slot: 0,
@@ -201,11 +196,7 @@ describe("the link between a caller and a handler", () => {
       }),
   );
 
-  it.each([
-    { outputWindow: undefined, items: 16 },
-    { outputWindow: 2 * 1024 * 1024, items: 32 },
-    { outputWindow: 2 ** 40, items: 64 },
-  ])("grows to $items items of 64 KiB for a caller that announces $outputWindow", (caller) =>
+  it("grows the window of a streamed output to 64 items of 64 KiB", () =>
     inCluster(async (cluster) => {
       const server = await cluster.node();
       const Texts = defineFunction("texts", { output: itemsOf<string>() });
@@ -214,16 +205,15 @@ describe("the link between a caller and a handler", () => {
       });
       let unread = 0;
       const count = ({ kind }: CallFrame) => void (kind === "item" && unread++);
-      const { link } = await callByHand(cluster, Texts, count, caller.outputWindow);
+      const { link } = await callByHand(cluster, Texts, count);
       for (let round = 0; round < 3; round++) {
         await cluster.sleep(1_000);
         unread = 0;
         link.sendData(encodeCallFrame({ kind: "credit", call: 1, bytes: 2 ** 32 - 1 }));
       }
       await cluster.sleep(1_000);
-      expect(unread).toBe(caller.items);
-    }),
-  );
+      expect(unread).toBe(64);
+    }));
 
   it("ends when a caller breaks the protocol, and other callers notice nothing", () =>
     inCluster(async (cluster) => {

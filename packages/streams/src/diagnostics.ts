@@ -62,7 +62,6 @@ const produced = v.object({
       waitingItems: count,
       waitingBytes: count,
       /** The age of the oldest item that has not been sent to the consumer. Missing for a member of a group. */
-      // COMPAT(489184b8b): its nodes report no ages.
       unsentAgeMs: v.optional(count),
       /** The consumer's consumer group, and how many items the consumer has not acknowledged. */
       group: v.optional(text),
@@ -103,8 +102,7 @@ const produced = v.object({
         waitingBytes: count,
         unacknowledged: count,
         /** The age of the oldest item that the group has not finished. */
-        // COMPAT(489184b8b): its nodes report no ages.
-        unfinishedAgeMs: v.optional(count),
+        unfinishedAgeMs: count,
         members: v.record(text, count),
       }),
     ),
@@ -130,7 +128,6 @@ const consumed = v.object({
    * The age of the oldest item that has arrived and is unread, for each producer that has such items. It includes the
    * time that the item has waited at its producer. Missing for a member of a group.
    */
-  // COMPAT(489184b8b): its nodes report no ages.
   unreadAgesMs: v.optional(v.record(text, count)),
   gapsLastHour: count,
   /** The part of `gaps` that belongs to each producer that the consumer remembers, unless it is 0. */

@@ -123,14 +123,4 @@ describe("a new kind of message", () => {
     expect(breaksOf(raised, gate(1))).toEqual(only("is released"));
     expect(breaksOf(present, gate(2))).toEqual(only("does not exist"));
   });
-
-  it("may be gated by a field of another message", () => {
-    const announcedBy = "message streams > <subscribe> > canPause";
-    const announced = `${present}${announcedBy} = optional true`;
-    expect(breaksOf(announced, { [kind]: { announcedBy } })).toEqual([]);
-    expect(breaksOf(present, { [kind]: { announcedBy } })).toEqual(only("is not a field"));
-    expect(breaksOf(present, { [kind]: { announcedBy: `${kind} > forMs` } })).toEqual(
-      only("is not a field"),
-    );
-  });
 });

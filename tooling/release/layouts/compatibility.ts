@@ -5,8 +5,6 @@ import { type Lines, step } from "./lines.ts";
 type Gate =
   /** It is sent only on links with at least this version of the protocol. */
   | { readonly protocol: string; readonly version: number }
-  /** It is sent only to an end that has sent this field, which is given by its key in the report. */
-  | { readonly announcedBy: string }
   /** It is written only once the store has reached this level. */
   | { readonly level: number };
 
@@ -102,25 +100,19 @@ function objectTo(key: string, released: Lines, present: Lines, gates: Gates): s
   }
   const parentText = released.get(parent);
   if (parentText === undefined) return undefined; // released code never sees a part of something new
-  if (isAlternative(key)) return objectToGate(key, gates[key], released, present);
+  if (isAlternative(key)) return objectToGate(gates[key], released, present);
   if (parentText.includes("strict_object")) return "but released code refuses unknown fields here.";
   if (text.startsWith("optional ")) return undefined;
   return "and required, but released code does not write it. Make it an optional field with a name.";
 }
 
 function objectToGate(
-  key: string,
   gate: Gate | Usage | undefined,
   released: Lines,
   present: Lines,
 ): string | undefined {
   if (gate === undefined || "lastRelease" in gate)
-    return "and released code refuses it. Send it only to an end that has announced it, and say how in gates.ts.";
-  if ("announcedBy" in gate) {
-    const { announcedBy } = gate;
-    const isField = present.has(announcedBy) && !(announcedBy + step).startsWith(key + step);
-    return isField ? undefined : `but its gate "${announcedBy}" is not a field outside of it.`;
-  }
+    return "and released code refuses it. Put it behind a new version of the protocol or a new level, and say so in gates.ts.";
   const [prefix, number] =
     "level" in gate ? ["level ", gate.level] : [`protocol ${gate.protocol} version `, gate.version];
   if (!present.has(prefix + number)) return `but its gate, ${prefix}${number}, does not exist.`;

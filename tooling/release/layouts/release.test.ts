@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { withoutReleasedGates } from "./release.ts";
 
 const sourceOf = (entries: string): string => `export const gates: Gates = {\n${entries}};\n`;
-const pause = '  // Why.\n  "message a > <pause>": {\n    announcedBy: "message a > b",\n  },\n';
+const pause = '  // Why.\n  "message a > <pause>": {\n    protocol: "a",\n    version: 2,\n  },\n';
 const stop = '  // Why not.\n  "message a > <stop>": { level: 3 },\n';
 
 it("a release takes its own gates along, and leaves those that were added since", () => {

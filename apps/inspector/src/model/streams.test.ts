@@ -12,6 +12,7 @@ it("a slow group is not said to be disconnected", () => {
     waitingItems: 5,
     waitingBytes: 50,
     unacknowledged: 0,
+    unfinishedAgeMs: 0,
     members: {},
   };
   const ruleWith = (required: boolean) =>

@@ -8,7 +8,7 @@ export interface ConsumerGroup {
   /** Items that wait for a member. */
   readonly waitingItems: number;
   readonly waitingBytes: number;
-  /** The age of the oldest item that it has not finished, if a producer reports that. */
+  /** The age of the oldest item that it has not finished. It is `undefined` without a producer. */
   readonly unfinishedAgeMs: number | undefined;
   /** Items that it will never handle. */
   readonly lost: number;
@@ -42,15 +42,12 @@ export function consumerGroupsOf(
       for (const [peer, items] of Object.entries(members)) {
         sums.set(peer, (sums.get(peer) ?? 0) + items);
       }
-      const agesMs = [known.unfinishedAgeMs, group.unfinishedAgeMs].filter(
-        (ms) => ms !== undefined,
-      );
       found.set(name, {
         name,
         members: sums,
         waitingItems: known.waitingItems + waitingItems,
         waitingBytes: known.waitingBytes + waitingBytes,
-        unfinishedAgeMs: agesMs.length === 0 ? undefined : Math.max(...agesMs),
+        unfinishedAgeMs: Math.max(known.unfinishedAgeMs ?? 0, group.unfinishedAgeMs),
         lost: known.lost,
         deadLetters: (known.deadLetters ?? 0) + deadLetters,
         requiredBy: known.requiredBy + Number(required),

@@ -50,7 +50,14 @@ const produces = (name: string, differs = {}) => ({ [name]: producedStream(name,
 const consumes = (name: string) => ({ [name]: consumedStream(name) });
 
 function readings(waitingItems: number) {
-  const empty = { required: false, lost: 0, lostLastHour: 0, waitingBytes: 0, unacknowledged: 0 };
+  const empty = {
+    required: false,
+    lost: 0,
+    lostLastHour: 0,
+    unfinishedAgeMs: 0,
+    waitingBytes: 0,
+    unacknowledged: 0,
+  };
   const groups = [{ ...empty, name: "archive", waitingItems, members: { [idOf("archiver")]: 0 } }];
   return { produced: produces("readings", { groups }), consumed: {} };
 }

@@ -140,6 +140,7 @@ it("shows the backlog and the losses of each consumer group of a stream, also wi
     required: false,
     lost: 0,
     lostLastHour: 0,
+    unfinishedAgeMs: 0,
     waitingBytes: 0,
     unacknowledged: 0,
     members: {},

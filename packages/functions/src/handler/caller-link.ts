@@ -44,9 +44,6 @@ export class CallerLink implements LinkListener<FunctionMessage> {
    */
   #latestDeadline = Number.NEGATIVE_INFINITY;
   #clockToldAt = Number.NEGATIVE_INFINITY;
-  #readsFinishing = false;
-  /** The largest window of a streamed output that both nodes allow, in bytes. */
-  #outputWindow = itemsWindowBytes;
 
   constructor(node: ServingNode, link: FunctionLink, onClose: () => void) {
     this.link = link;
@@ -90,16 +87,13 @@ export class CallerLink implements LinkListener<FunctionMessage> {
 
   /** Tells the caller that its running calls of a function finish here, although another leader takes over. */
   finish(id: FunctionId): void {
-    if (this.#readsFinishing && [...this.#running.values()].some(({ used }) => used.id === id))
+    if ([...this.#running.values()].some(({ used }) => used.id === id))
       this.link.send({ kind: "finishing", function: encodeId(id) });
   }
 
   message(message: FunctionMessage): void {
-    if (message.kind === "hello" && this.#slots.size === 0) {
-      this.#readsFinishing = message.readsFinishing === true;
-      this.#outputWindow = Math.min(message.outputWindow ?? itemsWindowBytes, outputWindowBytesMax);
-      this.#greet(message.entry);
-    } else if (message.kind === "read-clock") this.#tellClock(message.askedAt);
+    if (message.kind === "hello" && this.#slots.size === 0) this.#greet(message.entry);
+    else if (message.kind === "read-clock") this.#tellClock(message.askedAt);
     else if (message.kind === "use") {
       const { slot, codec, inputForm, outputForm } = message;
       const id = decodeId<FunctionId>(message.function);
@@ -161,7 +155,7 @@ export class CallerLink implements LinkListener<FunctionMessage> {
       case "credit":
         call?.output?.addCredit(
           frame.bytes,
-          this.link.full ? itemsWindowBytes : this.#outputWindow,
+          this.link.full ? itemsWindowBytes : outputWindowBytesMax,
         );
         return true;
       default:

@@ -118,7 +118,7 @@ export class LeaderClient {
   }
 
   #answerDelayed(asker: MemberId): void {
-    // COMPAT(489184b8b): it closes a link at a new kind of frame, but ignores a request to transfer to itself.
+    // A leader's request that the asker transfer to itself means that the transfer is delayed.
     this.#init.send(asker, { kind: "transfer", to: asker });
   }
 

@@ -7,6 +7,7 @@ import { locks } from "./locks.ts";
 import { missingItems } from "./missing-items.ts";
 import { outbox } from "./outbox.ts";
 import { recordings } from "./recordings.ts";
+import { sampledEvents } from "./sampled-events.ts";
 import { schedules } from "./schedules.ts";
 import { views } from "./views.ts";
 import { workers } from "./workers.ts";
@@ -22,6 +23,7 @@ export const subjects: Readonly<Record<string, Subject<unknown>>> = {
   missingItems,
   outbox,
   recordings,
+  sampledEvents,
   schedules,
   views,
   workers,

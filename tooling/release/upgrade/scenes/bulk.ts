@@ -1,4 +1,4 @@
-// A release that sends parts and asks for pages without waiting must do so only with peers that can keep them in order.
+// A client sends parts and asks for pages without waiting, and the data nodes of the other release must keep them in order.
 import { deepStrictEqual, ok, strictEqual } from "node:assert";
 import { join } from "node:path";
 import {

@@ -71,11 +71,9 @@ export async function joinAndLead({ node, signal }: ProgramContext): Promise<voi
   void chain.lead(async ({ signal, token }) => {
     leading = token;
     signal.addEventListener("abort", () => (leading = undefined));
-    // COMPAT(489184b8b): without the signal, it neither closes the function nor fences the command.
-    const options = "outside" in node ? {} : { signal };
-    const seal = () => chain.execute("seal", token, options);
+    const seal = () => chain.execute("seal", token);
     await seal();
-    node.functions.serve(Submit, () => sleep(20, token), options);
+    node.functions.serve(Submit, () => sleep(20, token));
     for (; ; await sleep(100, undefined, { signal })) await seal();
   });
   await chain.when.settled({ signal });

@@ -277,7 +277,9 @@ it("two long roles that begin alike are two programs", () => {
 
 it("a worker that does not answer gets no arrow past its consumer group", () => {
   const empty = { required: true, lost: 0, waitingItems: 0, waitingBytes: 0, unacknowledged: 0 };
-  const groups = [{ ...empty, name: "packers", lostLastHour: 0, members: { "worker-1": 0 } }];
+  const groups = [
+    { ...empty, name: "packers", lostLastHour: 0, unfinishedAgeMs: 0, members: { "worker-1": 0 } },
+  ];
   const offers = { "stream.consumer": ["orders"] };
   const consumed = { 1: consumedStream("orders", { group: "packers" }) };
   const view = viewOf(
