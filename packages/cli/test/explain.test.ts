@@ -27,7 +27,7 @@ test("the explanation of a problem is also printed as JSON", async () => {
   ]);
 });
 
-test("the id of every checked problem in the verdict leads to its kind", () => {
+test("the id of every checked problem in the verdict leads to its kind", { tags: "slow" }, () => {
   for (const [kind, { prefix }] of Object.entries(checkedProblems)) {
     expect(idsFor(prefix)).toContain(kind);
     expect(idsFor(`${prefix} 5f0c91d2`)).toContain(kind);

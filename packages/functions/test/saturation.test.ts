@@ -136,21 +136,25 @@ describe.each(seeds)("a handler that computes after an await (seed %i)", (seed) 
     }),
   );
 
-  it("takes patient calls and those of its own node, and tells the others the remedy", () =>
-    run(async (cluster) => {
-      const { server, functions, offer, heavy } = await start(cluster);
-      await offer(3 * capacity, 12, heavy);
-      const load = offer(3 * capacity, 4, heavy);
-      const own = () => outcomeOf(server.node.functions.call(Heavy, undefined, { timeoutMs }));
-      const exempt = [offer(4, 3, own), offer(4, 3, () => heavy(5 * timeoutMs))];
-      const calls = Array.from({ length: 30 }, () =>
-        functions.call(Heavy, undefined, { timeoutMs }),
-      );
-      await expect(Promise.all(calls)).rejects.toThrow(/did not run.*set `maxConcurrent`/);
-      for (const offered of exempt)
-        expect(new Set(await (await offered).outcomes)).toEqual(new Set(["ok"]));
-      await (await load).outcomes;
-    }));
+  it(
+    "takes patient calls and those of its own node, and tells the others the remedy",
+    { tags: "slow" },
+    () =>
+      run(async (cluster) => {
+        const { server, functions, offer, heavy } = await start(cluster);
+        await offer(3 * capacity, 12, heavy);
+        const load = offer(3 * capacity, 4, heavy);
+        const own = () => outcomeOf(server.node.functions.call(Heavy, undefined, { timeoutMs }));
+        const exempt = [offer(4, 3, own), offer(4, 3, () => heavy(5 * timeoutMs))];
+        const calls = Array.from({ length: 30 }, () =>
+          functions.call(Heavy, undefined, { timeoutMs }),
+        );
+        await expect(Promise.all(calls)).rejects.toThrow(/did not run.*set `maxConcurrent`/);
+        for (const offered of exempt)
+          expect(new Set(await (await offered).outcomes)).toEqual(new Set(["ok"]));
+        await (await load).outcomes;
+      }),
+  );
 
   it("is refused nothing after one long pause, in which a call has missed its deadline", () =>
     run(async (cluster) => {

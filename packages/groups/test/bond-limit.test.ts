@@ -3,7 +3,7 @@ import { bondLimits } from "../src/config.ts";
 import { peerOf } from "../src/internal.ts";
 import { at, type CounterGroup, inCluster, peersOf } from "./cluster.ts";
 
-it("a member that had no room for a bond makes it once there is room", () => {
+it("a member that had no room for a bond makes it once there is room", { tags: "slow" }, () => {
   const { bondsMax } = bondLimits;
   Object.assign(bondLimits, { bondsMax: 1 });
   onTestFinished(() => void Object.assign(bondLimits, { bondsMax }));

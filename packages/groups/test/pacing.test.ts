@@ -130,6 +130,7 @@ it.each([
   { voters: 5, gapMs: 5, frames: 2.8, syncs: 2.7, batches: 1.8 },
 ])(
   "$voters voters share work among writes that are $gapMs ms apart",
+  { tags: "slow" },
   ({ voters, gapMs, ...most }) =>
     inScene(voters, async ({ cluster, leader, followers, frames, write }) => {
       const count = 100;
@@ -183,21 +184,23 @@ describe.each([3, 5])("among %i voters that hold entries back", (voters) => {
       expect(Math.max(...later)).toBeLessThan(roundTripMs + errorMs);
     }));
 
-  it("a command at a follower takes two round trips", () =>
+  it("a command at a follower takes two round trips", { tags: "slow" }, () =>
     whileHolding(async ({ timed }, { group }) => {
       expect(await timed(() => group.execute("add", 1))).toBeLessThan(2 * roundTripMs + errorMs);
-    }));
+    }),
+  );
 
   it("a strong query at a follower does not wait for a hold", () =>
     whileHolding(async ({ timed }, { group }) => {
       expect(await timed(() => group.query("total"))).toBeLessThan(2 * roundTripMs + errorMs);
     }));
 
-  it("a hand-over does not wait for a hold", () =>
+  it("a hand-over does not wait for a hold", { tags: "slow" }, () =>
     whileHolding(async ({ leader, timed }, { node }) => {
       const tookMs = await timed(() => leader.group.transferLeadership(node.peer));
       expect(tookMs).toBeLessThan(3 * roundTripMs + errorMs);
-    }));
+    }),
+  );
 
   it("closing the leader does not wait for a hold", () =>
     whileHolding(async ({ leader, timed }) => {

@@ -13,28 +13,31 @@ describe.each([
 ])(
   "after all followers among $voters voters have paused for $pauseMs ms",
   ({ voters, pauseMs }) => {
-    it.each(seeds)("writes go on within an election timeout, and none fails (seed %i)", (seed) =>
-      inCluster(
-        async (cluster) => {
-          const { nodes, members } = await cluster.group(voters, { timings });
-          await cluster.until(() => members.every(({ status }) => status.value.settled));
-          const leader = leaderOf(members);
-          const followers = followersOf(members).map((member) => nodeOf(nodes, member));
+    it.each(seeds)(
+      "writes go on within an election timeout, and none fails (seed %i)",
+      { tags: "slow" },
+      (seed) =>
+        inCluster(
+          async (cluster) => {
+            const { nodes, members } = await cluster.group(voters, { timings });
+            await cluster.until(() => members.every(({ status }) => status.value.settled));
+            const leader = leaderOf(members);
+            const followers = followersOf(members).map((member) => nodeOf(nodes, member));
 
-          for (const node of followers) cluster.pause(node);
-          const writes: Promise<number>[] = [];
-          for (let pausedMs = 0; pausedMs < pauseMs; pausedMs += 500) {
-            writes.push(leader.execute("add", 1));
-            await cluster.sleep(500);
-          }
-          expect(leader.status.value.isLeader).toBe(false);
-          for (const node of followers) cluster.resume(node);
+            for (const node of followers) cluster.pause(node);
+            const writes: Promise<number>[] = [];
+            for (let pausedMs = 0; pausedMs < pauseMs; pausedMs += 500) {
+              writes.push(leader.execute("add", 1));
+              await cluster.sleep(500);
+            }
+            expect(leader.status.value.isLeader).toBe(false);
+            for (const node of followers) cluster.resume(node);
 
-          const totals = await cluster.within(maxElectionMs, Promise.all(writes));
-          expect(totals).toEqual(writes.map((_, at) => at + 1));
-        },
-        { seed },
-      ),
+            const totals = await cluster.within(maxElectionMs, Promise.all(writes));
+            expect(totals).toEqual(writes.map((_, at) => at + 1));
+          },
+          { seed },
+        ),
     );
   },
 );

@@ -517,7 +517,7 @@ describe("the backup of a persistent machine", () => {
     }),
   );
 
-  test("does not count against the limit on requests", () =>
+  test("does not count against the limit on requests", { tags: "slow" }, () =>
     inCluster(
       async (cluster) => {
         const member = at(await startNotes(cluster, 1), 0);
@@ -535,7 +535,8 @@ describe("the backup of a persistent machine", () => {
         expect(await member.notes()).toEqual(notes);
       },
       { latencyMs: [0, 0] },
-    ));
+    ),
+  );
 
   test("that the machine takes for damage is refused, and harms nothing", () =>
     inCluster(async (cluster) => {

@@ -114,18 +114,22 @@ describe("the read barrier", () => {
       await expect(member.readBarrier()).rejects.toMatchObject({ code: "CLOSED" });
     }));
 
-  it("makes followers wait for acknowledged commands, and fails at a leader that is cut off", () =>
-    inCluster(async (cluster) => {
-      const { members } = await cluster.group(3);
-      const leader = leaderOf(members);
-      for (const follower of followersOf(members)) {
-        const total = await leader.propose({ name: "add", input: 1 });
-        await follower.readBarrier();
-        expect((await follower.query("total")).value).toBe(total);
-      }
-      using _cut = cluster.memory.partition(peersOf([leader]));
-      await expect(leader.readBarrier()).rejects.toMatchObject({ code: "NO_QUORUM" });
-    }));
+  it(
+    "makes followers wait for acknowledged commands, and fails at a leader that is cut off",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const { members } = await cluster.group(3);
+        const leader = leaderOf(members);
+        for (const follower of followersOf(members)) {
+          const total = await leader.propose({ name: "add", input: 1 });
+          await follower.readBarrier();
+          expect((await follower.query("total")).value).toBe(total);
+        }
+        using _cut = cluster.memory.partition(peersOf([leader]));
+        await expect(leader.readBarrier()).rejects.toMatchObject({ code: "NO_QUORUM" });
+      }),
+  );
 });
 
 it("the status follows every command, and the overview follows with the heartbeats", () =>

@@ -236,7 +236,7 @@ describe("a planned hand-over of an election", () => {
     return { waitedS: Math.floor((succeededAt - stoppedAt) / 1_000), hasFinished };
   }
 
-  test.each(kinds)("waits for the running handlers of %s", async (_, kind) => {
+  test.each(kinds)("waits for the running handlers of %s", { tags: "slow" }, async (_, kind) => {
     expect(await handOver(kind, 3_000, "withdraws")).toEqual({ waitedS: 3, hasFinished: true });
   });
 
@@ -453,31 +453,35 @@ test.each(kinds.slice(0, 3))("a handler of %s is still one in node.outside()", a
   expect({ hasReturned, lines }).toEqual({ hasReturned: true, lines: [] });
 });
 
-test.each(kinds)("a handler of %s can hand over while its leader waits for it", async (_, kind) => {
-  await using world = await start();
-  const { cluster, node, other } = world;
-  const key = createGroupKey();
-  const members = [node, await cluster.addNode({ hasDisk: true })];
-  const groups = await Promise.all(
-    members.map((one) => one.groups.join(Idle, { key, founders: 2 })),
-  );
-  await cluster.advanceUntil(Promise.all(groups.map((group) => group.when.settled())));
-  const group = groups[0] ?? expect.unreachable();
-  await cluster.advanceUntil(group.transferLeadership(node.peer));
-  const took = Promise.withResolvers<number>();
-  const stepDown = async () => {
-    const askedAt = node.now();
-    await group.transferLeadership();
-    took.resolve(node.now() - askedAt);
-    return 1;
-  };
-  void group.lead(async ({ signal }) => {
-    const work = await kind.open(node, stepDown, signal);
-    await aborted(signal);
-    await work.close();
-  });
-  const feed = await kind.feed(other);
-  await cluster.advance(1_000);
-  feed();
-  expect(await cluster.advanceUntil(took.promise)).toBeLessThan(500);
-});
+test.each(kinds)(
+  "a handler of %s can hand over while its leader waits for it",
+  { tags: "slow" },
+  async (_, kind) => {
+    await using world = await start();
+    const { cluster, node, other } = world;
+    const key = createGroupKey();
+    const members = [node, await cluster.addNode({ hasDisk: true })];
+    const groups = await Promise.all(
+      members.map((one) => one.groups.join(Idle, { key, founders: 2 })),
+    );
+    await cluster.advanceUntil(Promise.all(groups.map((group) => group.when.settled())));
+    const group = groups[0] ?? expect.unreachable();
+    await cluster.advanceUntil(group.transferLeadership(node.peer));
+    const took = Promise.withResolvers<number>();
+    const stepDown = async () => {
+      const askedAt = node.now();
+      await group.transferLeadership();
+      took.resolve(node.now() - askedAt);
+      return 1;
+    };
+    void group.lead(async ({ signal }) => {
+      const work = await kind.open(node, stepDown, signal);
+      await aborted(signal);
+      await work.close();
+    });
+    const feed = await kind.feed(other);
+    await cluster.advance(1_000);
+    feed();
+    expect(await cluster.advanceUntil(took.promise)).toBeLessThan(500);
+  },
+);

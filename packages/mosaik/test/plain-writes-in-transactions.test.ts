@@ -153,7 +153,9 @@ describe("a write through node.open in the callback of a transaction", () => {
     expect(started.warnings).toEqual([]);
   });
 
-  test("is carried out if it may fill a cache, and only the first gets a warning", async () => {
+  test("is carried out if it may fill a cache, and only the first gets a warning", {
+    tags: "slow",
+  }, async () => {
     await using started = await startNode();
     const { node, counts, refined, cache, once, set, list, heap } = started;
     await node.transaction(async () => {

@@ -93,16 +93,20 @@ test("a transaction keeps its own timeout, and otherwise fails with the cause, a
   expect(await counts.size()).toBe(0);
 });
 
-test.each([3_000, 30_000])("a write fails after %i ms, and is never applied", async (ms) => {
-  const { cluster, dataNode, counts, outcomes, track } = await beginOutage(ms);
-  track(counts.set("visits", 1));
-  await cluster.advance(ms - 1_000);
-  expect(outcomes).toEqual([]);
-  await cluster.advance(2_000);
-  expect(outcomes).toEqual(["UNAVAILABLE"]);
-  await cluster.restart(dataNode);
-  expect(await counts.get("visits")).toBeUndefined();
-});
+test.each([3_000, 30_000])(
+  "a write fails after %i ms, and is never applied",
+  { tags: "slow" },
+  async (ms) => {
+    const { cluster, dataNode, counts, outcomes, track } = await beginOutage(ms);
+    track(counts.set("visits", 1));
+    await cluster.advance(ms - 1_000);
+    expect(outcomes).toEqual([]);
+    await cluster.advance(2_000);
+    expect(outcomes).toEqual(["UNAVAILABLE"]);
+    await cluster.restart(dataNode);
+    expect(await counts.get("visits")).toBeUndefined();
+  },
+);
 
 test("waiting writes are bounded, aborted ones make room, and closing fails the rest", {
   tags: "slow",

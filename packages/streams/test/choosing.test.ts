@@ -363,7 +363,9 @@ describe("a producer", () => {
 });
 
 describe("a consumer of the best producers", () => {
-  it("finds the nearest ones, and replaces one that dies within a second", async () => {
+  it("finds the nearest ones, and replaces one that dies within a second", {
+    tags: "slow",
+  }, async () => {
     const distance = new Map<string, number>();
     const latencyMs = (from: string, to: string) =>
       Math.max(1, distance.get(from) ?? 0, distance.get(to) ?? 0);

@@ -56,14 +56,15 @@ describe("a closing producer", () => {
       expect(lines).toEqual([]);
     }));
 
-  it("waits for a worker that is busy with the items of another producer", () =>
+  it("waits for a worker that is busy with the items of another producer", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const { producer, lines } = await sendTo(cluster, worker, () => cluster.sleep(3_000));
       const other = (await cluster.node()).streams.produce(Orders);
       await other.sendMany(Array(40).fill(order));
       await producer.close();
       expect(lines).toEqual([]);
-    }));
+    }),
+  );
 
   it.each([
     ["worker", 40],

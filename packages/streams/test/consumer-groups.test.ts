@@ -45,7 +45,7 @@ const sorted = (members: readonly Member[]) =>
   members.flatMap(({ items }) => items).sort((a, b) => a - b);
 
 describe("the members of a consumer group", () => {
-  it("share the items of a stream, while other consumers get all", () =>
+  it("share the items of a stream, while other consumers get all", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const hub = await cluster.node();
       const producer = hub.streams.produce(Count);
@@ -58,7 +58,8 @@ describe("the members of a consumer group", () => {
       for (const { items } of members) expect(items.length).toBeGreaterThan(80);
       expect(await other.receive()).toBe(0);
       await cluster.until(() => other.totals.items === 300);
-    }));
+    }),
+  );
 
   it("get work as fast as they do it", () =>
     inCluster(async (cluster) => {

@@ -131,12 +131,15 @@ describe("among equally busy workers", () => {
     { roundTripsMs: [2, 21], expected: [6, 6] },
     { roundTripsMs: [2, 17, 32], expected: [6, 6, 0] },
     { roundTripsMs: [123, 100], expected: [0, 12] },
-  ])("those within 20 ms of the nearest take turns: $roundTripsMs", ({ roundTripsMs, expected }) =>
-    inCluster(async (cluster) => {
-      const { producer, calls } = await groupAt(cluster, roundTripsMs);
-      for (const row of numbers(12)) await producer.send(row, handled);
-      expect(calls).toEqual(expected);
-    }),
+  ])(
+    "those within 20 ms of the nearest take turns: $roundTripsMs",
+    { tags: "slow" },
+    ({ roundTripsMs, expected }) =>
+      inCluster(async (cluster) => {
+        const { producer, calls } = await groupAt(cluster, roundTripsMs);
+        for (const row of numbers(12)) await producer.send(row, handled);
+        expect(calls).toEqual(expected);
+      }),
   );
 
   it("a distant worker gets the item on which a near worker has failed", () =>

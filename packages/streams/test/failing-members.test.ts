@@ -41,15 +41,19 @@ async function withOpenCircuit(cluster: Cluster) {
   return group;
 }
 
-it("a member that keeps failing gets only trials, even while the others are full", () =>
-  inCluster(async (cluster) => {
-    const { first, second, send, producer } = await withOpenCircuit(cluster);
-    first.thrown = 0;
-    second.itemMs = 400;
-    await send(100);
-    await cluster.within(45_000, producer.flush());
-    expect(first.thrown).toBe(1);
-  }));
+it(
+  "a member that keeps failing gets only trials, even while the others are full",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const { first, second, send, producer } = await withOpenCircuit(cluster);
+      first.thrown = 0;
+      second.itemMs = 400;
+      await send(100);
+      await cluster.within(45_000, producer.flush());
+      expect(first.thrown).toBe(1);
+    }),
+);
 
 it.each(["leaves", "cannot read the items", "is full and the producer closes"] as const)(
   "an open circuit is ignored if the other member %s",

@@ -191,22 +191,26 @@ describe("a consumer that does not read", () => {
       expect([...stuck.refusals.values()]).toEqual(["too-slow"]);
     }));
 
-  it("is disconnected also if each item fills the queue of the one that reads", () =>
-    inCluster(async (cluster) => {
-      const [n0, n1, n2] = await Promise.all([cluster.node(), cluster.node(), cluster.node()]);
-      const producer = n0.streams.produce(Bytes, { lag: { maxBytes: 100_000 } });
-      const reading = n1.streams.consume(Bytes, { tuning: { windowBytes: 200_000 } });
-      const stuck = n2.streams.consume(Bytes, { tuning: { windowBytes: 200_000 } });
-      await cluster.within(3_000, producer.when.subscribed({ atLeast: 2 }));
-      for (let round = 0; round < 20; round++) {
-        while (producer.trySend(numbered(0, 100_000)) === "sent") await cluster.sleep(20);
-        await cluster.sleep(2_000);
-        reading.tryReceive();
-        if (round < 3) stuck.tryReceive();
-        await cluster.sleep(30);
-      }
-      expect([reading.refusals.size, ...stuck.refusals.values()]).toEqual([0, "too-slow"]);
-    }));
+  it(
+    "is disconnected also if each item fills the queue of the one that reads",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const [n0, n1, n2] = await Promise.all([cluster.node(), cluster.node(), cluster.node()]);
+        const producer = n0.streams.produce(Bytes, { lag: { maxBytes: 100_000 } });
+        const reading = n1.streams.consume(Bytes, { tuning: { windowBytes: 200_000 } });
+        const stuck = n2.streams.consume(Bytes, { tuning: { windowBytes: 200_000 } });
+        await cluster.within(3_000, producer.when.subscribed({ atLeast: 2 }));
+        for (let round = 0; round < 20; round++) {
+          while (producer.trySend(numbered(0, 100_000)) === "sent") await cluster.sleep(20);
+          await cluster.sleep(2_000);
+          reading.tryReceive();
+          if (round < 3) stuck.tryReceive();
+          await cluster.sleep(30);
+        }
+        expect([reading.refusals.size, ...stuck.refusals.values()]).toEqual([0, "too-slow"]);
+      }),
+  );
 
   it("never delays a producer with drop-oldest, whatever it chose", () =>
     inCluster(async (cluster) => {

@@ -70,19 +70,23 @@ describe("a consumer whose connection is lost", () => {
       expect(got).toEqual(range(6, 13));
     }));
 
-  it("gets every item of a producer that has filled its queue behind the items under way", () =>
-    inCluster(async (cluster) => {
-      const lag = { policy: "wait", maxItems: 100 } as const;
-      const { trader, consumer, send } = await subscribed(cluster, { lag });
-      const got = read(consumer);
-      const cut = cluster.memory.partition([trader.peer]);
-      const sending = send(20_000);
-      await cluster.sleep(10_000);
-      cut[Symbol.dispose]();
-      await cluster.within(30_000, sending);
-      await cluster.until(() => got.at(-1) === 19_999);
-      expect(got).toEqual(range(0, 20_000));
-    }));
+  it(
+    "gets every item of a producer that has filled its queue behind the items under way",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const lag = { policy: "wait", maxItems: 100 } as const;
+        const { trader, consumer, send } = await subscribed(cluster, { lag });
+        const got = read(consumer);
+        const cut = cluster.memory.partition([trader.peer]);
+        const sending = send(20_000);
+        await cluster.sleep(10_000);
+        cut[Symbol.dispose]();
+        await cluster.within(30_000, sending);
+        await cluster.until(() => got.at(-1) === 19_999);
+        expect(got).toEqual(range(0, 20_000));
+      }),
+  );
 
   it("shares the memory of its items with a crowd that returns together", { tags: "slow" }, () =>
     inCluster(async (cluster) => {

@@ -227,17 +227,21 @@ it(
     }),
 );
 
-it("the key of a fatal item goes on at once when the item is dropped during its pause", () =>
-  inCluster(async (cluster) => {
-    const state = await startCrashing(cluster, ByDigit, 2, {
-      lag: { policy: "drop-oldest", maxItems: 40 },
-    });
-    await awaitPause(cluster, state);
-    const later = numbers(38).map((index) => 103 + 10 * index);
-    await state.producer.sendMany(later);
-    await cluster.until(() => state.done.length === 77, 1_000);
-    expect(state.done.slice(37)).toEqual([23, 33, ...later]);
-  }));
+it(
+  "the key of a fatal item goes on at once when the item is dropped during its pause",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const state = await startCrashing(cluster, ByDigit, 2, {
+        lag: { policy: "drop-oldest", maxItems: 40 },
+      });
+      await awaitPause(cluster, state);
+      const later = numbers(38).map((index) => 103 + 10 * index);
+      await state.producer.sendMany(later);
+      await cluster.until(() => state.done.length === 77, 1_000);
+      expect(state.done.slice(37)).toEqual([23, 33, ...later]);
+    }),
+);
 
 it("a batch that blocks its worker until it is given up is repeated in smaller batches", () =>
   inCluster(async (cluster) => {

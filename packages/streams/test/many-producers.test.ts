@@ -105,21 +105,25 @@ describe("producers with a backlog", () => {
     }),
   );
 
-  it("all get turns at a handler that stalls before a distant one could answer", () =>
-    inCluster(async (cluster) => {
-      const sources = await sourcesOf(cluster, 3);
-      const far = sources[2]?.node.peer;
-      const rows: number[] = [];
-      (await cluster.node()).streams.work(Rows, "sink", (row) =>
-        cluster.sleep(rows.push(row) % 10 > 0 ? 1 : 1_500),
-      );
-      cluster.memory.change({ latencyMs: (from, to) => (from === far || to === far ? 150 : 1) });
-      await cluster.sleep(5_000);
-      for (const { send } of sources) await send(200);
-      await cluster.until(() => rows.length >= 90, 30_000);
-      for (const from of [0, 30, 60])
-        expect(new Set(rows.slice(from, from + 30))).toEqual(new Set([0, 1, 2]));
-    }));
+  it(
+    "all get turns at a handler that stalls before a distant one could answer",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const sources = await sourcesOf(cluster, 3);
+        const far = sources[2]?.node.peer;
+        const rows: number[] = [];
+        (await cluster.node()).streams.work(Rows, "sink", (row) =>
+          cluster.sleep(rows.push(row) % 10 > 0 ? 1 : 1_500),
+        );
+        cluster.memory.change({ latencyMs: (from, to) => (from === far || to === far ? 150 : 1) });
+        await cluster.sleep(5_000);
+        for (const { send } of sources) await send(200);
+        await cluster.until(() => rows.length >= 90, 30_000);
+        for (const from of [0, 30, 60])
+          expect(new Set(rows.slice(from, from + 30))).toEqual(new Set([0, 1, 2]));
+      }),
+  );
 
   it("get a turn beside a near one that stalls the handler without a backlog of its own", () =>
     inCluster(async (cluster) => {

@@ -186,6 +186,7 @@ describe("a read of a section", () => {
 
   it.each([2, 50, 400])(
     "keeps a polled section of %i ms within its share of the time",
+    { tags: "slow" },
     async (costMs) => {
       const { world, clock, read } = await withCostlySection(costMs);
       const { shareMax, sectionBurstMs } = diagnosticsLimits;

@@ -22,7 +22,9 @@ function departuresAt(node: ClusterNode): readonly DepartureReason[] {
   return reasons;
 }
 
-test("two nodes without addresses do not remove each other while both are alive", async () => {
+test("two nodes without addresses do not remove each other while both are alive", {
+  tags: "slow",
+}, async () => {
   const { cluster, page, other } = await start(2);
   const departures = [departuresAt(page), departuresAt(other)];
   await cluster.world.run(120_000);

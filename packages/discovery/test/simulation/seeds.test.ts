@@ -40,7 +40,9 @@ test("an address without a node is refused, and not kept as a seed", async () =>
   await cluster.close();
 });
 
-test("nodes with one DNS name for all of them find each other, in any order of their start", async () => {
+test("nodes with one DNS name for all of them find each other, in any order of their start", {
+  tags: "slow",
+}, async () => {
   const cluster = new Cluster({ seed: 3 });
   const [service, names] = ["/memory/1000", ["a", "b", "c", "d"]];
   cluster.names.set(

@@ -48,7 +48,7 @@ describe.each([
     );
   });
 
-  it("halt an observer that joins an idle group", () =>
+  it("halt an observer that joins an idle group", { tags: "slow" }, () =>
     withHosts(async (network) => {
       const [member] = await network.startAll(() => release(0));
       await member.execute("withdraw", 10);
@@ -56,7 +56,8 @@ describe.each([
       const observer = await new Host(network, 3).start(release(1), { participation: "observer" });
       await network.until(() => observer.status.value.state === "halted", 60_000);
       expect(network.problems).toEqual([[], [], []]);
-    }));
+    }),
+  );
 
   it("are repaired by restoring the snapshot of one member", { tags: "slow" }, () =>
     withHosts(async (network) => {

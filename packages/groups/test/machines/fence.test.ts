@@ -39,7 +39,7 @@ it.each(["execute", "feed"] as const)(
     }),
 );
 
-it("a former leader repeats a shared entry without its fenced commands", () =>
+it("a former leader repeats a shared entry without its fenced commands", { tags: "slow" }, () =>
   withHosts(async (network) => {
     const { leader, leaderHost, next } = await startTrio(network);
     const plain = (text: string) => outside(() => leader.execute("add", text));
@@ -60,20 +60,25 @@ it("a former leader repeats a shared entry without its fenced commands", () =>
     for (const stall of stalls) stall[Symbol.dispose]();
     expect(await outcomes).toMatchObject([2, refusal, 3]);
     expect(await texts(next)).toEqual(["successor", "before", "after"]);
-  }));
+  }),
+);
 
-it("a command that entered the log in its term gets its result after the leadership has ended", () =>
-  withHosts(async (network) => {
-    const { leader, leaderHost, next } = await startTrio(network);
-    const go = await inLead(network, leader, () => leader.execute("add", "in time"));
-    const { lastPosition } = next.status.value;
-    const result = go();
-    while (next.status.value.lastPosition === lastPosition) await network.sleep(1);
-    network.pause(leaderHost.node);
-    await next.when.leaderChanged();
-    network.resume(leaderHost.node);
-    expect(await result).toBe(1);
-  }));
+it(
+  "a command that entered the log in its term gets its result after the leadership has ended",
+  { tags: "slow" },
+  () =>
+    withHosts(async (network) => {
+      const { leader, leaderHost, next } = await startTrio(network);
+      const go = await inLead(network, leader, () => leader.execute("add", "in time"));
+      const { lastPosition } = next.status.value;
+      const result = go();
+      while (next.status.value.lastPosition === lastPosition) await network.sleep(1);
+      network.pause(leaderHost.node);
+      await next.when.leaderChanged();
+      network.resume(leaderHost.node);
+      expect(await result).toBe(1);
+    }),
+);
 
 it("a handler stays fenced until it ends, and a timer that outlives the function does not", () =>
   withHosts(async (network) => {

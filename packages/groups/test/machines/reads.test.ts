@@ -4,25 +4,29 @@ import { at } from "../cluster.ts";
 import { account } from "./account.ts";
 import { Host, withHosts } from "./hosts.ts";
 
-it.each([1, 2, 3])("a new leader reads what its predecessor acknowledged (seed %i)", (seed) =>
-  withHosts(
-    async (network) => {
-      const members = await network.startAll(() => account());
-      const leader = members.findIndex(({ when }) => when.isLeader().met);
-      await at(members, leader).execute("withdraw", 10);
-      at(network.hosts, leader).crash();
-      const reads = members.toSpliced(leader, 1).map(async (member) => {
-        await member.when.isLeader();
-        return member.query("all");
-      });
-      expect(await Promise.any(reads)).toMatchObject({ value: 90, staleMs: 0 });
-    },
-    { seed },
-  ),
+it.each([1, 2, 3])(
+  "a new leader reads what its predecessor acknowledged (seed %i)",
+  { tags: "slow" },
+  (seed) =>
+    withHosts(
+      async (network) => {
+        const members = await network.startAll(() => account());
+        const leader = members.findIndex(({ when }) => when.isLeader().met);
+        await at(members, leader).execute("withdraw", 10);
+        at(network.hosts, leader).crash();
+        const reads = members.toSpliced(leader, 1).map(async (member) => {
+          await member.when.isLeader();
+          return member.query("all");
+        });
+        expect(await Promise.any(reads)).toMatchObject({ value: 90, staleMs: 0 });
+      },
+      { seed },
+    ),
 );
 
 it.each(["normal", "observer"] as const)(
   "a newcomer (%s) waits only until it has first caught up",
+  { tags: "slow" },
   (participation) =>
     withHosts(async (network) => {
       const [member] = await network.startAll(() => account());

@@ -51,7 +51,7 @@ it(
     }),
 );
 
-it("a field that the version in force would strip is refused", () =>
+it("a field that the version in force would strip is refused", { tags: "slow" }, () =>
   withHosts(async (network) => {
     await network.startAll(() => First);
     const member = await network.hosts[0].start(Second);
@@ -64,7 +64,8 @@ it("a field that the version in force would strip is refused", () =>
     expect(await member.execute("add", { add: 5 })).toBe(5);
     await network.sleep(10_000);
     expect(network.problems).toEqual([[], [], []]);
-  }));
+  }),
+);
 
 it(
   "a new group, and a machine outside any group, begin with the latest version",

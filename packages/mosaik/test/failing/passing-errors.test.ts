@@ -14,7 +14,7 @@ function refuseOnce(): (job: string) => void {
 }
 
 describe.each(kinds)("one passing error of a $kind", ({ wrap }) => {
-  test("leaves time for work that needs most of its deadline", async () => {
+  test("leaves time for work that needs most of its deadline", { tags: "slow" }, async () => {
     await using scene = await start(1, twice);
     await scene.addBusyWorker(hourMs);
     const lookUp = wrap(refuseOnce());
@@ -27,7 +27,7 @@ describe.each(kinds)("one passing error of a $kind", ({ wrap }) => {
     expect(await scene.queue.counts()).toMatchObject({ completed: 1 });
   });
 
-  test("does not let a long job take the worker of an urgent job", async () => {
+  test("does not let a long job take the worker of an urgent job", { tags: "slow" }, async () => {
     await using scene = await start(1, twice);
     await scene.addBusyWorker(hourMs);
     const send = wrap(refuseOnce());
@@ -41,7 +41,7 @@ describe.each(kinds)("one passing error of a $kind", ({ wrap }) => {
     expect(await scene.queue.counts()).toMatchObject({ completed: 1 });
   });
 
-  test("delays each job of a key only by its backoff", async () => {
+  test("delays each job of a key only by its backoff", { tags: "slow" }, async () => {
     await using scene = await start(1, twice);
     await scene.addBusyWorker(hourMs);
     await scene.addWorker(wrap(refuseOnce()));
@@ -50,7 +50,7 @@ describe.each(kinds)("one passing error of a $kind", ({ wrap }) => {
     expect(await scene.queue.counts()).toMatchObject({ completed: 3 });
   });
 
-  test("does not make the last attempt wait for a broken worker", async () => {
+  test("does not make the last attempt wait for a broken worker", { tags: "slow" }, async () => {
     await using scene = await start(1, twice);
     await scene.addWorker((_job, _run, node) => node.sleep(2_000).then(refuse));
     await scene.queue.add("long", { retry: { attempts: 1 } });

@@ -191,7 +191,9 @@ describe.each(kinds)("in $kind", ({ startWork, abortsOnThrow }) => {
     expect(scene.calls[1]?.signal).not.toBe(scene.signal);
   });
 
-  test("close() lets a running handler finish, and does not abort its signal", async () => {
+  test("close() lets a running handler finish, and does not abort its signal", {
+    tags: "slow",
+  }, async () => {
     await using scene = await start(startWork, (node, signal) => node.sleep(24_000, signal));
     await scene.cluster.advanceUntil(scene.worker.close());
     expect(scene.signal.aborted).toBe(false);

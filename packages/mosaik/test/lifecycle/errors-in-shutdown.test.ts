@@ -111,6 +111,7 @@ describe.each([
     ["retry", new PermanentError("no such database"), []],
   ] as const)(
     "a scheduled run with %s and %s has the further attempts %j",
+    { tags: "slow" },
     (interrupted, error, then) =>
       inScene(async (scene) => {
         const { handle, interrupt, starts } = interruptible(scene, error);

@@ -63,7 +63,9 @@ test("a watch ends with its node, and does not call the network healthy afterwar
   });
 });
 
-test("a network is not healthy while its data nodes have not started yet", async () => {
+test("a network is not healthy while its data nodes have not started yet", {
+  tags: "slow",
+}, async () => {
   const network = new SimulatedNetwork();
   await network.run(async () => {
     const node = await network.start({

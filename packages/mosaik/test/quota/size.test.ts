@@ -66,29 +66,32 @@ describe("the quota", () => {
   test.each([
     ["on disk", () => ({})],
     ["in memory", () => ({ storage: memoryStorage() })],
-  ])("is not lowered by a small spare %s, which loses its copy when that outgrows it", (_, place) =>
-    inCluster(async (cluster) => {
-      const node = await cluster.dataNode({ ...place(), founders: "this-node", quotaBytes: MiB });
-      const texts = await node.open(Texts);
-      const spare = await cluster.dataNode({
-        ...place(),
-        founders: "another-node",
-        quotaBytes: 64 * KiB,
-      });
-      await cluster.until(() => spare.dataNode.settled, 10_000);
-      await cluster.sleep(500);
-      await texts.set("text", "x".repeat(100_000));
-      await cluster.until(() => node.dataNode.group.status.value.members.length === 1, 5_000);
-      await cluster.sleep(20_000);
-      expect(node.dataNode.group.status.value.members).toHaveLength(1);
-      const problems = [node, spare].flatMap(({ status }) => status.value.problems);
-      expect(problems).toContainEqual(
-        expect.objectContaining({
-          name: "data.placement",
-          message: expect.stringContaining("has room for 66 kB"),
-        }),
-      );
-    }),
+  ])(
+    "is not lowered by a small spare %s, which loses its copy when that outgrows it",
+    { tags: "slow" },
+    (_, place) =>
+      inCluster(async (cluster) => {
+        const node = await cluster.dataNode({ ...place(), founders: "this-node", quotaBytes: MiB });
+        const texts = await node.open(Texts);
+        const spare = await cluster.dataNode({
+          ...place(),
+          founders: "another-node",
+          quotaBytes: 64 * KiB,
+        });
+        await cluster.until(() => spare.dataNode.settled, 10_000);
+        await cluster.sleep(500);
+        await texts.set("text", "x".repeat(100_000));
+        await cluster.until(() => node.dataNode.group.status.value.members.length === 1, 5_000);
+        await cluster.sleep(20_000);
+        expect(node.dataNode.group.status.value.members).toHaveLength(1);
+        const problems = [node, spare].flatMap(({ status }) => status.value.problems);
+        expect(problems).toContainEqual(
+          expect.objectContaining({
+            name: "data.placement",
+            message: expect.stringContaining("has room for 66 kB"),
+          }),
+        );
+      }),
   );
 
   test(

@@ -48,14 +48,15 @@ test(
     }),
 );
 
-test("the lowest rate applies until its ticket is revoked", () =>
+test("the lowest rate applies until its ticket is revoked", { tags: "slow" }, () =>
   withLimits([{ requestsPerSecond: 10 }, {}, { requestsPerSecond: 20 }], async (client, scene) => {
     const counts = await client.open(Counts);
     expect(await secondsOf(scene, 60, () => counts.set("a", 1))).toBe(5);
     scene.revoke({ ticket: client.raw.tickets[0] ?? "" });
     await scene.world.sleep(100);
     expect(await secondsOf(scene, 60, () => counts.set("a", 1))).toBe(3);
-  }));
+  }),
+);
 
 test("a ticket with a malformed limit admits nobody", () =>
   expect(

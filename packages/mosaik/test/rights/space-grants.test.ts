@@ -37,7 +37,7 @@ describe.each(["default", "events"])("in the space %s", (space) => {
   const Prices = defineMap("prices", { schema: z.number(), space });
   const Emails = defineQueue("emails", { schema: z.string(), space });
 
-  test("a grant allows what it names, and nothing else", () =>
+  test("a grant allows what it names, and nothing else", { tags: "slow" }, () =>
     withSpaces(async (client, db) => {
       await (await db.open(Prices)).set("nail", 3);
       await db.open(Emails);
@@ -49,7 +49,8 @@ describe.each(["default", "events"])("in the space %s", (space) => {
       expect(await missing(emails.pause())).toBe("manage:queue:emails");
       expect(await missing(node.lock("mine", { space }))).toBe("allowed");
       expect(await missing(node.lock("theirs", { space }))).toBe("hold:lock:theirs");
-    }));
+    }),
+  );
 
   test("the tools need the same grants", () =>
     withSpaces(async (client, db) => {

@@ -57,23 +57,27 @@ it("a message beyond the prefix of its publisher is discarded, and harms no othe
     expect(heard).toEqual(["user.ann.a", "user.ann.b"]);
   }));
 
-it("the rules of a definition apply beside grants, and a refused publisher learns no patterns", () =>
-  inScene(async (scene, server) => {
-    const Guarded = defineTopic<string>("chat", {
-      allow: { publish: insiders, subscribe: insiders },
-    });
-    const outsider = await visit(scene, "*");
-    const insider = await scene.visit([{ class: "join", grants: ["*"] }, { class: "insider" }]);
-    await server.topics.publish(Guarded, "lobby", "");
-    const atServer = await hear(server, "from.*", Guarded);
-    const heard = [await hear(outsider, "news"), await hear(insider, "news")];
-    await server.topics.publish(Guarded, "news", "");
-    await outsider.topics.publish(Chat, "from.outsider", "");
-    await insider.topics.publish(Chat, "from.insider", "");
-    await scene.world.sleep(1_000);
-    expect([atServer, ...heard]).toEqual([["from.insider"], ["not-allowed"], ["news"]]);
-    await using client = await outsider.diagnostics.inspect(outsider.peer);
-    const { published } = await client.read(TopicsSection);
-    expect(published[Chat.id]).toMatchObject({ name: "chat", published: 1 });
-    expect(published[Chat.id]?.subscribers).not.toHaveProperty(server.peer);
-  }));
+it(
+  "the rules of a definition apply beside grants, and a refused publisher learns no patterns",
+  { tags: "slow" },
+  () =>
+    inScene(async (scene, server) => {
+      const Guarded = defineTopic<string>("chat", {
+        allow: { publish: insiders, subscribe: insiders },
+      });
+      const outsider = await visit(scene, "*");
+      const insider = await scene.visit([{ class: "join", grants: ["*"] }, { class: "insider" }]);
+      await server.topics.publish(Guarded, "lobby", "");
+      const atServer = await hear(server, "from.*", Guarded);
+      const heard = [await hear(outsider, "news"), await hear(insider, "news")];
+      await server.topics.publish(Guarded, "news", "");
+      await outsider.topics.publish(Chat, "from.outsider", "");
+      await insider.topics.publish(Chat, "from.insider", "");
+      await scene.world.sleep(1_000);
+      expect([atServer, ...heard]).toEqual([["from.insider"], ["not-allowed"], ["news"]]);
+      await using client = await outsider.diagnostics.inspect(outsider.peer);
+      const { published } = await client.read(TopicsSection);
+      expect(published[Chat.id]).toMatchObject({ name: "chat", published: 1 });
+      expect(published[Chat.id]?.subscribers).not.toHaveProperty(server.peer);
+    }),
+);

@@ -29,7 +29,9 @@ function counterBehind(read: GroupRule) {
   });
 }
 
-test("an asynchronous admit that answers true refuses the peer, and its node is not ready until it admits another", async () => {
+test("an asynchronous admit that answers true refuses the peer, and its node is not ready until it admits another", {
+  tags: "slow",
+}, async () => {
   const scene = new Scene();
   const { world } = scene;
   let hasUntil = false;

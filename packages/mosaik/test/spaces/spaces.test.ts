@@ -20,7 +20,7 @@ const Orders = defineMap("orders", { schema });
 const Clicks = defineMap("clicks", { schema, space });
 
 describe("the option space", () => {
-  test("puts every kind of definition into that space", async () => {
+  test("puts every kind of definition into that space", { tags: "slow" }, async () => {
     const { node } = await twoSpaces();
     await node.open(Orders);
     await node.open(Clicks);

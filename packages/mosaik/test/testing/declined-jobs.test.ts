@@ -69,7 +69,9 @@ async function declineOrder(node: TestNode) {
   return { orders, effects, deploy };
 }
 
-test("a job that no worker could read for a week has a failure notice", async () => {
+test("a job that no worker could read for a week has a failure notice", {
+  tags: "slow",
+}, async () => {
   await using node = await createTestNode();
   const { orders } = await declineOrder(node);
   const Failures = defineQueue("failures", { schema: failureNoticeSchema });
@@ -92,7 +94,9 @@ test("a dead letter whose steps are in effect keeps its successor waiting until 
   expect(effects).toEqual(["charge lamp", "ship lamp", "charge desk", "ship desk"]);
 });
 
-test("a dead letter whose steps are in effect is restarted only after they were undone", async () => {
+test("a dead letter whose steps are in effect is restarted only after they were undone", {
+  tags: "slow",
+}, async () => {
   await using node = await createTestNode();
   const { orders, effects, deploy } = await declineOrder(node);
   await node.advance(7 * dayMs);

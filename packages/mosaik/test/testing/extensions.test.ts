@@ -40,7 +40,7 @@ test("time waits for the real work of an added service, but not for its virtual 
   expect(passedMs).toEqual([0, 0, 0]);
 });
 
-test("time waits for a group's storage on the real disk", async () => {
+test("time waits for a group's storage on the real disk", { tags: "slow" }, async () => {
   const folder = await mkdtemp(join(tmpdir(), "mosaik-kit-"));
   onTestFinished(() => rm(folder, { recursive: true }));
   await using node = await createTestNode({ patienceMs });
@@ -70,7 +70,7 @@ test("time waits while a machine opens its files", async () => {
   expect(node.now()).toBe(before);
 });
 
-test("time waits while a worker thread loads and runs a job", async () => {
+test("time waits while a worker thread loads and runs a job", { tags: "slow" }, async () => {
   await using node = await createTestNode({ patienceMs });
   const queue = await node.open(defineQueue("renders", { schema: z.string() }));
   const before = node.now();

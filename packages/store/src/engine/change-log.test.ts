@@ -36,7 +36,9 @@ function changeOf(version: number, bytes: number): LoggedChange {
   };
 }
 
-test("gives back exactly the changes that it covers, while it reuses its segments", () => {
+test("gives back exactly the changes that it covers, while it reuses its segments", {
+  tags: "slow",
+}, () => {
   const random = seededRandom(1);
   const log = new ChangeLog({ segmentBytes: 1_024, segments: 2, changes: 8 });
   const all: LoggedChange[] = [];

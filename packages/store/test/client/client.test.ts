@@ -12,7 +12,7 @@ const read = async ({ data }: Client, key: string) =>
   (await data.client.run(call(prices, getEntry, key)))?.value[0];
 
 describe("a client of the key space", () => {
-  test("reads on one node what another node has just written", () =>
+  test("reads on one node what another node has just written", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       await cluster.dataNodes();
       const [writer, reader] = [await cluster.client(), await cluster.client()];
@@ -21,7 +21,8 @@ describe("a client of the key space", () => {
         expect(await read(reader, "nail")).toBe(round);
       }
       expect(await reader.data.list()).toEqual([{ ...prices, entries: 1, bytes: 5 }]);
-    }));
+    }),
+  );
 
   test(
     "splits a pool of writers into two frames, and answers them in order",

@@ -252,26 +252,30 @@ describe("a write does not overtake a call that takes several requests", () => {
       expect([await stock.get("a"), await other.get("b")]).toEqual([undefined, 2]);
     }));
 
-  test("a write times out on time behind a later request of an earlier call", () =>
-    inCluster(async (cluster) => {
-      const [server] = await cluster.dataNodes(1);
-      const node = await cluster.client();
-      const { stock } = await openAll(node);
-      const { client } = node.data;
-      if (server !== undefined) cluster.kill(server);
-      await cluster.sleep(5_000);
-      const steps = client.runSteps("start", Stock, undefined, async (order) => {
-        await cluster.sleep(requestTimeoutMs - 1_000);
-        await client.run(call(Stock, createCollection, null), { order }).catch(() => {});
-      });
-      let failure: unknown;
-      stock.set("a", 1).catch((error: unknown) => {
-        failure = error;
-      });
-      await cluster.sleep(requestTimeoutMs + 2_000);
-      expect(failure).toMatchObject({ retryable: true });
-      await steps;
-    }));
+  test(
+    "a write times out on time behind a later request of an earlier call",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const [server] = await cluster.dataNodes(1);
+        const node = await cluster.client();
+        const { stock } = await openAll(node);
+        const { client } = node.data;
+        if (server !== undefined) cluster.kill(server);
+        await cluster.sleep(5_000);
+        const steps = client.runSteps("start", Stock, undefined, async (order) => {
+          await cluster.sleep(requestTimeoutMs - 1_000);
+          await client.run(call(Stock, createCollection, null), { order }).catch(() => {});
+        });
+        let failure: unknown;
+        stock.set("a", 1).catch((error: unknown) => {
+          failure = error;
+        });
+        await cluster.sleep(requestTimeoutMs + 2_000);
+        expect(failure).toMatchObject({ retryable: true });
+        await steps;
+      }),
+  );
 
   test("a write to another collection follows all parts of a batch", () =>
     withClients(async (node) => {

@@ -97,6 +97,7 @@ test("a generated fallback is not written back", () =>
 
 test.each([superjsonCodec, jsonCodec])(
   "a schema that normalizes can change what it has written with $id",
+  { tags: "slow" },
   (codec) =>
     withClients(async (node) => {
       const schema = z.object({

@@ -349,19 +349,23 @@ describe("a plain set of a new object", () => {
       await Promise.all([current.set("7", stored), next]);
     },
   };
-  test.each(Object.entries(sources))("erases what %s has stripped with one warning", (_, source) =>
-    withReleases(async (releases) => {
-      const { node, old, current } = releases;
-      const warn = vi.spyOn(node.data.client.context.log, "warn").mockClear();
-      await current.set("8", stored);
-      await source(releases);
-      expect(warn.mock.calls).toMatchObject([[expect.any(String), refusal.data]]);
-      await old.get("8");
-      expect(warn).toHaveBeenCalledOnce();
-      await old.set("7", paid);
-      await node.transaction((tx) => tx.open(OldOrders).set("8", paid));
-      for (const key of "78") expect(await current.get(key)).toEqual({ ...paid, currency: "EUR" });
-    }),
+  test.each(Object.entries(sources))(
+    "erases what %s has stripped with one warning",
+    { tags: "slow" },
+    (_, source) =>
+      withReleases(async (releases) => {
+        const { node, old, current } = releases;
+        const warn = vi.spyOn(node.data.client.context.log, "warn").mockClear();
+        await current.set("8", stored);
+        await source(releases);
+        expect(warn.mock.calls).toMatchObject([[expect.any(String), refusal.data]]);
+        await old.get("8");
+        expect(warn).toHaveBeenCalledOnce();
+        await old.set("7", paid);
+        await node.transaction((tx) => tx.open(OldOrders).set("8", paid));
+        for (const key of "78")
+          expect(await current.get(key)).toEqual({ ...paid, currency: "EUR" });
+      }),
   );
 
   test("is not refused for a field that the schema hides in an instance", () =>

@@ -73,18 +73,22 @@ test.each([
     }),
 );
 
-test("no space raises its level if another space of the data node is refused", () =>
-  inCluster(async (cluster) => {
-    const node = await cluster.dataNode({ founders: 1, space: ["default", "orders"] });
-    const photos = await node.open(defineMap("scans", { schema: v.string(), space: "orders" }));
-    for (let count = 0; count < 8; count++) await photos.set(String(count), "x".repeat(200_000));
-    const Orders = defineMap("orders", { schema: v.number(), space: "orders" });
-    await (await node.open(Orders)).increment("nail", 42);
-    cluster.kill(node);
-    await expect(cluster.restart(node, {}, changedInput)).rejects.toThrow('the space "orders"');
-    const back = await cluster.restart(node, {}, previous);
-    expect(await (await back.open(Orders)).get("nail")).toBe(42);
-  }));
+test(
+  "no space raises its level if another space of the data node is refused",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const node = await cluster.dataNode({ founders: 1, space: ["default", "orders"] });
+      const photos = await node.open(defineMap("scans", { schema: v.string(), space: "orders" }));
+      for (let count = 0; count < 8; count++) await photos.set(String(count), "x".repeat(200_000));
+      const Orders = defineMap("orders", { schema: v.number(), space: "orders" });
+      await (await node.open(Orders)).increment("nail", 42);
+      cluster.kill(node);
+      await expect(cluster.restart(node, {}, changedInput)).rejects.toThrow('the space "orders"');
+      const back = await cluster.restart(node, {}, previous);
+      expect(await (await back.open(Orders)).get("nail")).toBe(42);
+    }),
+);
 
 test.each([1_400, 3_000])(
   "a copy of a lone data node waits one election timeout for other voters after a replay of %i ms",

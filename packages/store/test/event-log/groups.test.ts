@@ -471,7 +471,7 @@ describe("managing a group", () => {
     }),
   );
 
-  it("replays a key only when its aborted handler has returned", () =>
+  it("replays a key only when its aborted handler has returned", { tags: "slow" }, () =>
     withLog({}, async (log, cluster) => {
       const writes: number[] = [];
       let slowWrite: Promise<void> | undefined;
@@ -488,7 +488,8 @@ describe("managing a group", () => {
       await log.consumerGroup("g").seek("first");
       await untilDone(log, cluster);
       expect(writes).toEqual([0, 1, 0, 1, 2]);
-    }));
+    }),
+  );
 
   it("keeps a pause across a move, and discards an event whose handler hangs", () =>
     withLog({}, async (log, cluster, node) => {

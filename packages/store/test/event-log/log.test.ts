@@ -29,20 +29,24 @@ describe("appending", () => {
       expect(await valuesOf(log)).toEqual(range(0, 1_001));
     }));
 
-  it("leaves out each duplicate, and answers with the first offset until the window ends", () =>
-    withLog({ duplicateWindowMs: 60_000 }, async (log, cluster) => {
-      await log.append(0, { id: "a" });
-      const events = ["b", "a", "b", "c"].map((id, at) => ({ id, value: at + 1 }));
-      expect(await log.appendMany(events)).toEqual([
-        { offset: 1, isNew: true },
-        { offset: 0, isNew: false, hasOtherValue: true },
-        { offset: 1, isNew: false, hasOtherValue: true },
-        { offset: 2, isNew: true },
-      ]);
-      await cluster.sleep(61_000);
-      expect(await log.append(5, { id: "a" })).toEqual({ offset: 3, isNew: true });
-      expect(await valuesOf(log)).toEqual([0, 1, 4, 5]);
-    }));
+  it(
+    "leaves out each duplicate, and answers with the first offset until the window ends",
+    { tags: "slow" },
+    () =>
+      withLog({ duplicateWindowMs: 60_000 }, async (log, cluster) => {
+        await log.append(0, { id: "a" });
+        const events = ["b", "a", "b", "c"].map((id, at) => ({ id, value: at + 1 }));
+        expect(await log.appendMany(events)).toEqual([
+          { offset: 1, isNew: true },
+          { offset: 0, isNew: false, hasOtherValue: true },
+          { offset: 1, isNew: false, hasOtherValue: true },
+          { offset: 2, isNew: true },
+        ]);
+        await cluster.sleep(61_000);
+        expect(await log.append(5, { id: "a" })).toEqual({ offset: 3, isNew: true });
+        expect(await valuesOf(log)).toEqual([0, 1, 4, 5]);
+      }),
+  );
 
   it.each([
     [

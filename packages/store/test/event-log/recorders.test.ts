@@ -102,24 +102,28 @@ test("two recorders on one node fill each other's gaps too", () =>
     expect(await contentsOf(log)).toEqual(range(0, 6));
   }));
 
-test("only the run waits that a stuck recorder has written, and for five seconds", () =>
-  withLog({}, async (log, cluster, _node, server) => {
-    const stuck = await startRecorder(cluster);
-    const { gaps } = await startRecorder(cluster, (value) => value === 1 || value === 3);
-    const [feed, otherFeed] = [await startRun(cluster), await startFeed(cluster)];
-    using _stall = cluster.memory.stall(stuck.node.peer, server.peer);
-    await feed.sendMany([1, 2, 3, 4]);
-    await cluster.sleep(500);
-    await otherFeed.send(100);
-    await cluster.sleep(4_000);
-    expect([await contentsOf(log), gaps]).toEqual([[0, 100], []]);
-    await cluster.sleep(1_200);
-    // The second gap does not wait for the same recorder again.
-    expect([await contentsOf(log), gaps]).toEqual([
-      [0, 100, -1, 2, -1, 4],
-      [1, 1],
-    ]);
-  }));
+test(
+  "only the run waits that a stuck recorder has written, and for five seconds",
+  { tags: "slow" },
+  () =>
+    withLog({}, async (log, cluster, _node, server) => {
+      const stuck = await startRecorder(cluster);
+      const { gaps } = await startRecorder(cluster, (value) => value === 1 || value === 3);
+      const [feed, otherFeed] = [await startRun(cluster), await startFeed(cluster)];
+      using _stall = cluster.memory.stall(stuck.node.peer, server.peer);
+      await feed.sendMany([1, 2, 3, 4]);
+      await cluster.sleep(500);
+      await otherFeed.send(100);
+      await cluster.sleep(4_000);
+      expect([await contentsOf(log), gaps]).toEqual([[0, 100], []]);
+      await cluster.sleep(1_200);
+      // The second gap does not wait for the same recorder again.
+      expect([await contentsOf(log), gaps]).toEqual([
+        [0, 100, -1, 2, -1, 4],
+        [1, 1],
+      ]);
+    }),
+);
 
 test("a wait ends early when 16 MiB are waiting", { tags: "slow" }, () =>
   withLog({}, async (_log, cluster, reader) => {

@@ -20,33 +20,37 @@ async function leftovers({ data: { client } }: Pick<Client, "data">): Promise<nu
 }
 
 describe("node.lock", () => {
-  test("serves waiters in the order in which they asked, with rising tokens", () =>
-    inCluster(async (cluster) => {
-      await cluster.dataNode(alone);
-      const nodes = [await cluster.client(), await cluster.client()] as const;
-      const first = await nodes[0].lock("invoice");
-      const order: number[] = [];
-      const tokens = [first.token];
-      let holder: Lock = first;
-      const waits: Promise<void>[] = [];
-      for (let place = 0; place < 40; place++) {
-        const take = async () => {
-          await using lock = await nodes[place % 2 === 0 ? 0 : 1].lock("invoice");
-          expect(holder.signal.aborted).toBe(true);
-          holder = lock;
-          order.push(place);
-          tokens.push(lock.token);
-          await cluster.sleep(5);
-        };
-        waits.push(take());
-        await cluster.sleep(place < 2 ? 500 : 10);
-      }
-      await first.release();
-      await cluster.within(1_000, Promise.all(waits));
-      expect(order).toEqual([...waits.keys()]);
-      expect(tokens).toEqual([...new Set(tokens)].sort((a, b) => a - b));
-      expect(await leftovers(nodes[0])).toBe(0);
-    }));
+  test(
+    "serves waiters in the order in which they asked, with rising tokens",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        await cluster.dataNode(alone);
+        const nodes = [await cluster.client(), await cluster.client()] as const;
+        const first = await nodes[0].lock("invoice");
+        const order: number[] = [];
+        const tokens = [first.token];
+        let holder: Lock = first;
+        const waits: Promise<void>[] = [];
+        for (let place = 0; place < 40; place++) {
+          const take = async () => {
+            await using lock = await nodes[place % 2 === 0 ? 0 : 1].lock("invoice");
+            expect(holder.signal.aborted).toBe(true);
+            holder = lock;
+            order.push(place);
+            tokens.push(lock.token);
+            await cluster.sleep(5);
+          };
+          waits.push(take());
+          await cluster.sleep(place < 2 ? 500 : 10);
+        }
+        await first.release();
+        await cluster.within(1_000, Promise.all(waits));
+        expect(order).toEqual([...waits.keys()]);
+        expect(tokens).toEqual([...new Set(tokens)].sort((a, b) => a - b));
+        expect(await leftovers(nodes[0])).toBe(0);
+      }),
+  );
 
   test("costs one round trip when it is free", { tags: "slow" }, () =>
     inCluster(

@@ -66,7 +66,7 @@ test.each(["before", "after"])(
     }),
 );
 
-test("a scheduled run that throws after its lease has run out is repeated", () =>
+test("a scheduled run that throws after its lease has run out is repeated", { tags: "slow" }, () =>
   inCluster(async (cluster) => {
     await cluster.dataNode({ founders: "this-node" });
     const node = await cluster.client();
@@ -80,7 +80,8 @@ test("a scheduled run that throws after its lease has run out is repeated", () =
     void node.schedule("report", `${at.getUTCSeconds()} * * * * *`, run, { leaseMs });
     await cluster.sleep(6_000);
     expect(attempts).toEqual([1, 2]);
-  }));
+  }),
+);
 
 test(
   "a worker starts no further job under a lease that a blocking handler has used up",

@@ -60,6 +60,7 @@ describe("an election with spread", () => {
     ["leads", 26_000],
   ])(
     "makes a candidate that loses its lease while it %s wait another 20 seconds",
+    { tags: "slow" },
     (role, pauseAtMs) =>
       inCluster(async (cluster) => {
         const options = { spread: true, leaseMs: 3_000 };

@@ -54,27 +54,31 @@ async function until(cluster: Cluster, holds: () => Promise<boolean>): Promise<v
 }
 
 describe("a confirmed move", () => {
-  it("goes through under busy workers and producers, and skips no event that came later", () =>
-    withLog({}, async (log, cluster) => {
-      const operator = await cluster.client();
-      await append(log, range(0, 150));
-      const handled: number[] = [];
-      log.work("g", (value) => cluster.sleep(8).then(() => handled.push(value)), {
-        concurrency: 1,
-      });
-      await until(cluster, async () => handled.length > 0);
-      const confirm = await askToMove(operator, "latest");
-      let next = 150;
-      const stop = keepWriting(() => log.append(next++));
-      await cluster.sleep(30);
-      expect(await confirm()).toBeGreaterThan(0);
-      await stop();
-      await untilDone(log, cluster);
-      expect(handled).not.toContain(149);
-      expect(handled.filter((value) => value >= 150).sort((a, b) => a - b)).toEqual(
-        range(150, next),
-      );
-    }));
+  it(
+    "goes through under busy workers and producers, and skips no event that came later",
+    { tags: "slow" },
+    () =>
+      withLog({}, async (log, cluster) => {
+        const operator = await cluster.client();
+        await append(log, range(0, 150));
+        const handled: number[] = [];
+        log.work("g", (value) => cluster.sleep(8).then(() => handled.push(value)), {
+          concurrency: 1,
+        });
+        await until(cluster, async () => handled.length > 0);
+        const confirm = await askToMove(operator, "latest");
+        let next = 150;
+        const stop = keepWriting(() => log.append(next++));
+        await cluster.sleep(30);
+        expect(await confirm()).toBeGreaterThan(0);
+        await stop();
+        await untilDone(log, cluster);
+        expect(handled).not.toContain(149);
+        expect(handled.filter((value) => value >= 150).sort((a, b) => a - b)).toEqual(
+          range(150, next),
+        );
+      }),
+  );
 
   it("to the end discards the stuck events that were seen, even if the workers have passed that end", () =>
     withLog({}, async (log, cluster, node) => {
@@ -108,7 +112,7 @@ describe("a confirmed move", () => {
       expect(await log.consumerGroup("g").status()).toMatchObject({ lag: 5 });
     }));
 
-  it("never discards more than was seen, whenever a seek comes between", () =>
+  it("never discards more than was seen, whenever a seek comes between", { tags: "slow" }, () =>
     withLog({}, async (log, cluster) => {
       const operator = await cluster.client();
       const group = log.consumerGroup("g");
@@ -125,7 +129,8 @@ describe("a confirmed move", () => {
         await seeking;
       }
       expect(outcomes).toEqual(new Set(["REJECTED", 0]));
-    }));
+    }),
+  );
 });
 
 describe("a confirmed drop", () => {

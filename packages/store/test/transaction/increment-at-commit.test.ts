@@ -78,7 +78,7 @@ describe("incrementAtCommit", () => {
     ["huge", 1, { code: "REJECTED", data: { reason: "out-of-range" } }],
     ["small", -2, { code: "REJECTED", data: { reason: "out-of-range" } }],
     ["new", 1, { code: "QUOTA_EXCEEDED" }],
-  ])("fails the whole transaction if it cannot add to %s", (key, by, error) =>
+  ])("fails the whole transaction if it cannot add to %s", { tags: "slow" }, (key, by, error) =>
     withNode(async (node) => {
       const anything = await node.open(defineMap("counts", { schema: z.unknown() }));
       await anything.setMany(

@@ -165,18 +165,22 @@ test("neither an error nor a result rests on a write that was refused", () =>
     expect([await lined, await reading]).toEqual([["QUOTA_EXCEEDED", "not 2"], 1]);
   }));
 
-test("a commit that is too large only because of a refused write runs again", () =>
-  withClients(async (node) => {
-    const overfill: Step = (tx) => tx.open(Small).set("a", "x".repeat(2_000));
-    const seen: number[] = [];
-    const tooLargeAsThird: Step = async (tx, number) => {
-      seen.push(number);
-      if (number !== 3) return;
-      for (const key of "ab") await tx.open(Notes).set(key, "x".repeat(300_000));
-    };
-    expect(await lineUp(node, [overfill, tooLargeAsThird])).toEqual(["QUOTA_EXCEEDED", 2]);
-    expect(seen).toEqual([3, 2]);
-  }));
+test(
+  "a commit that is too large only because of a refused write runs again",
+  { tags: "slow" },
+  () =>
+    withClients(async (node) => {
+      const overfill: Step = (tx) => tx.open(Small).set("a", "x".repeat(2_000));
+      const seen: number[] = [];
+      const tooLargeAsThird: Step = async (tx, number) => {
+        seen.push(number);
+        if (number !== 3) return;
+        for (const key of "ab") await tx.open(Notes).set(key, "x".repeat(300_000));
+      };
+      expect(await lineUp(node, [overfill, tooLargeAsThird])).toEqual(["QUOTA_EXCEEDED", 2]);
+      expect(seen).toEqual([3, 2]);
+    }),
+);
 
 test("a callback in a round sees an earlier write of its node that was not awaited", () =>
   withClients(async (node, other, cluster) => {

@@ -244,7 +244,7 @@ describe("a transaction", () => {
     ],
     ["a range changes beyond the part that it took", 1, (a) => a.page({ limit: 1 }), replaceC],
     ["a value changes and the size does not", 1, (a) => a.size(), (a) => a.set("b", 1)],
-  ])("if %s, it makes %i attempts", (_what, expected, read, interfere) =>
+  ])("if %s, it makes %i attempts", { tags: "slow" }, (_what, expected, read, interfere) =>
     withNode(async (node, accounts, cluster) => {
       await Promise.all([accounts.set("b", 1), accounts.set("c", 1), accounts.set("d", 1, 1_000)]);
       let attempts = 0;

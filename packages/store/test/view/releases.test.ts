@@ -45,19 +45,23 @@ function versions(log: NumberOptions) {
   return { First, Second, Third, converted };
 }
 
-test("one node converts the earlier checkpoint although the log has all events, and all nodes agree", () =>
-  withLog({}, async (log, cluster) => {
-    const { First, Second, converted } = versions({});
-    await append(log, [1, 2]);
-    (await viewer(cluster)).views.fold(First);
-    await cluster.sleep(1_000);
-    await log.append(4);
-    const nodes = [await viewer(cluster), await viewer(cluster), await viewer(cluster)];
-    const views = nodes.map((node) => node.views.fold(Second));
-    await Promise.all(views.map((view) => view.when.ready()));
-    for (const view of views) expect(view.get()).toEqual({ total: 7, count: 1 });
-    expect(converted.mock.calls).toEqual([[""]]);
-  }));
+test(
+  "one node converts the earlier checkpoint although the log has all events, and all nodes agree",
+  { tags: "slow" },
+  () =>
+    withLog({}, async (log, cluster) => {
+      const { First, Second, converted } = versions({});
+      await append(log, [1, 2]);
+      (await viewer(cluster)).views.fold(First);
+      await cluster.sleep(1_000);
+      await log.append(4);
+      const nodes = [await viewer(cluster), await viewer(cluster), await viewer(cluster)];
+      const views = nodes.map((node) => node.views.fold(Second));
+      await Promise.all(views.map((view) => view.when.ready()));
+      for (const view of views) expect(view.get()).toEqual({ total: 7, count: 1 });
+      expect(converted.mock.calls).toEqual([[""]]);
+    }),
+);
 
 test("without any checkpoint, a view with previous folds the log", () =>
   withLog({}, async (log, cluster) => {
@@ -248,28 +252,32 @@ test("the samples of large entries stay within 64 KiB", () =>
     expect(stored?.bytes).toBeLessThan(21_000 + 65_536);
   }));
 
-test("a running view that needs the checkpoint of other code goes on, and has a problem", () =>
-  withLog(seconds, async (log, cluster) => {
-    const { lines, log: logger } = collectLog();
-    const node = await viewer(cluster, { log: logger });
-    const changed = await viewer(cluster);
-    const view = node.views.fold(defineView("sum", rules(seconds)));
-    await view.when.reaches((await log.append(7)).offset);
-    cluster.memory.partition([node.peer]);
-    const other = changed.views.fold(defineView("sum", rules(seconds, 10_000)));
-    await log.append(1);
-    await cluster.sleep(7_000);
-    cluster.memory.heal();
-    // The log has to have a sampled event whenever the node is back.
-    while (view.nextOffset === 1 && view.error === undefined) {
+test(
+  "a running view that needs the checkpoint of other code goes on, and has a problem",
+  { tags: "slow" },
+  () =>
+    withLog(seconds, async (log, cluster) => {
+      const { lines, log: logger } = collectLog();
+      const node = await viewer(cluster, { log: logger });
+      const changed = await viewer(cluster);
+      const view = node.views.fold(defineView("sum", rules(seconds)));
+      await view.when.reaches((await log.append(7)).offset);
+      cluster.memory.partition([node.peer]);
+      const other = changed.views.fold(defineView("sum", rules(seconds, 10_000)));
       await log.append(1);
-      await cluster.sleep(500);
-    }
-    expect(view.get("secret-key")).toBeGreaterThanOrEqual(80_000);
-    expect(other.error).toBeUndefined();
-    expect(problemsOf(node)).toContain("view.changed");
-    expect(lines.join() + JSON.stringify(node.status.value)).not.toMatch(/secret-key/);
-  }));
+      await cluster.sleep(7_000);
+      cluster.memory.heal();
+      // The log has to have a sampled event whenever the node is back.
+      while (view.nextOffset === 1 && view.error === undefined) {
+        await log.append(1);
+        await cluster.sleep(500);
+      }
+      expect(view.get("secret-key")).toBeGreaterThanOrEqual(80_000);
+      expect(other.error).toBeUndefined();
+      expect(problemsOf(node)).toContain("view.changed");
+      expect(lines.join() + JSON.stringify(node.status.value)).not.toMatch(/secret-key/);
+    }),
+);
 
 test("a default that the schema generates at each read is not taken for changed code", () =>
   inCluster(async (cluster) => {

@@ -67,7 +67,7 @@ test("a view goes on although only a few of its large events fit into the sample
   expect(await deploy(releases, { note: "x".repeat(20_000) })).toBe(10);
 });
 
-test("an event that is too large to store is checked as it is read", async () => {
+test("an event that is too large to store is checked as it is read", { tags: "slow" }, async () => {
   const lengths = (factor: number): Release => ({
     schema: Order,
     reduce: (_, { note }) => factor * note.length,
@@ -77,7 +77,9 @@ test("an event that is too large to store is checked as it is read", async () =>
   expect(await deploy([lengths(1), lengths(2)], { note })).toBe("INVALID_CONFIG");
 });
 
-test("a sampled event is stored with the log's own codec, which may encrypt it", async () => {
+test("a sampled event is stored with the log's own codec, which may encrypt it", {
+  tags: "slow",
+}, async () => {
   const encoded: unknown[] = [];
   const encode = (value: unknown): Uint8Array => {
     encoded.push(value);

@@ -66,23 +66,27 @@ test("maps, sets, dates and bytes are shared neither with callers nor between ke
     expect(shared).toStrictEqual(create());
   }));
 
-test("keys share nothing if reduce resets them to the constant that initial returns", () =>
-  withLog({}, async (log, cluster) => {
-    const empty: number[] = [];
-    const Lists = defineView("lists", {
-      from,
-      key,
-      initial: () => empty,
-      reduce: (values, value) => {
-        values.push(value);
-        return value < 0 ? empty : values;
-      },
-    });
-    const view = (await viewer(cluster)).views.fold(Lists);
-    await append(log, [-1, -2, 1, 2]);
-    await view.catchUp();
-    expect([view.get("odd"), view.get("even"), empty]).toEqual([[1], [2], []]);
-  }));
+test(
+  "keys share nothing if reduce resets them to the constant that initial returns",
+  { tags: "slow" },
+  () =>
+    withLog({}, async (log, cluster) => {
+      const empty: number[] = [];
+      const Lists = defineView("lists", {
+        from,
+        key,
+        initial: () => empty,
+        reduce: (values, value) => {
+          values.push(value);
+          return value < 0 ? empty : values;
+        },
+      });
+      const view = (await viewer(cluster)).views.fold(Lists);
+      await append(log, [-1, -2, 1, 2]);
+      await view.catchUp();
+      expect([view.get("odd"), view.get("even"), empty]).toEqual([[1], [2], []]);
+    }),
+);
 
 test("keys share nothing if reduce returns a part of the initial value, or keeps a default of the schema", () =>
   withLog({}, async (log, cluster) => {

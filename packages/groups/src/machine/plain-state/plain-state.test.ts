@@ -279,7 +279,7 @@ test("the stream ends and decodes even if a collection changes between steps", {
   }
 });
 
-test("foreign, damaged and missing chunks are refused", () => {
+test("foreign, damaged and missing chunks are refused", { tags: "slow" }, () => {
   const advice = "`version`, `previous` and `migrate`";
   fc.assert(
     fc.property(trees, fc.nat(), fc.uint8Array(), (state, place, foreign) => {

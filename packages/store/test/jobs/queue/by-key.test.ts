@@ -32,13 +32,17 @@ it("the dead letters of one key are retried alone, also those with one status", 
     expect(await collect(queue.jobs("failed"))).toMatchObject([{ key: "bob" }]);
   }));
 
-it("a key selects no job of a key that begins like it, and leaves nothing behind", () =>
-  withQueue({}, async (queue, cluster) => {
-    const keys = ["ann", "ann0", "ann\0", "ann\u00000", "€".repeat(itemLimits.keyLength)];
-    await queue.addMany(keys.map((key, value) => ({ id: key, key, value })));
-    for (const key of keys) expect(await queue.removeMany({ key })).toMatchObject([{ id: key }]);
-    expect(await entriesOf(await cluster.client(), "jobs")).toBe(1); // the head
-  }));
+it(
+  "a key selects no job of a key that begins like it, and leaves nothing behind",
+  { tags: "slow" },
+  () =>
+    withQueue({}, async (queue, cluster) => {
+      const keys = ["ann", "ann0", "ann\0", "ann\u00000", "€".repeat(itemLimits.keyLength)];
+      await queue.addMany(keys.map((key, value) => ({ id: key, key, value })));
+      for (const key of keys) expect(await queue.removeMany({ key })).toMatchObject([{ id: key }]);
+      expect(await entriesOf(await cluster.client(), "jobs")).toBe(1); // the head
+    }),
+);
 
 it("a job that gets another key after it was listed is left alone", () =>
   withQueue({}, async (queue) => {

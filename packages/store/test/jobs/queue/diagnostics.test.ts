@@ -33,7 +33,7 @@ async function start(cluster: Cluster) {
   return { client, queue, tool: await server.diagnostics.inspect(server.peer) };
 }
 
-it("a data node reports declined jobs as trouble after a minute", () =>
+it("a data node reports declined jobs as trouble after a minute", { tags: "slow" }, () =>
   inCluster(async (cluster) => {
     const { client, queue, tool } = await start(cluster);
     const troubles = async () => (await tool.read(DataNodeSection))[0]?.troubledQueues;
@@ -45,7 +45,8 @@ it("a data node reports declined jobs as trouble after a minute", () =>
     expect(await troubles()).toMatchObject([{ name: "jobs", declined: 1 }]);
     const metrics = await tool.read(MetricsSection);
     expect(metrics[queueMetrics.declined.name]?.numbers).toEqual({ jobs: 1 });
-  }));
+  }),
+);
 
 it(
   "a data node reports dead letters, stuck handlers and jobs without a worker",

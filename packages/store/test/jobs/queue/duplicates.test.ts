@@ -199,7 +199,7 @@ describe("a transaction", () => {
       expect(await queue.add(1, { id: "a" })).toMatchObject({ isNew: false });
     }));
 
-  it("runs again if the id of its job is taken before the commit", () =>
+  it("runs again if the id of its job is taken before the commit", { tags: "slow" }, () =>
     withQueue({}, async (queue, cluster) => {
       const seen: boolean[] = [];
       await (await cluster.client()).transaction(async (tx) => {
@@ -207,7 +207,8 @@ describe("a transaction", () => {
         await queue.add(2, { id: "a" });
       });
       expect(seen).toEqual([true, false]);
-    }));
+    }),
+  );
 });
 
 it(

@@ -187,7 +187,7 @@ it("a job that is lost with its workers keeps its key, also as a suspect", { tag
   }),
 );
 
-it("a key that has reached its rate limit holds up no other job", () =>
+it("a key that has reached its rate limit holds up no other job", { tags: "slow" }, () =>
   withQueue({ perKey: { rate: { jobs: 2, perMs: 3_000 } } }, async (queue, cluster) => {
     const startedMs: number[] = [];
     queue.work((value) => {
@@ -200,7 +200,8 @@ it("a key that has reached its rate limit holds up no other job", () =>
     await untilIdle(queue, cluster);
     const seconds = startedMs.map((ms) => Math.floor((ms - (startedMs[0] ?? 0)) / 1_000));
     expect(seconds).toEqual([0, 0, 3, 3, 6, 0, 0, 0, 0, 0]);
-  }));
+  }),
+);
 
 it.each([
   { before: 1, after: 2, running: 600 },

@@ -21,22 +21,26 @@ import { numbers } from "../setup.ts";
 
 const emptyTable = () => new WritableTable(new Store(memoryEngine()), numbers(), 1, 0);
 
-it.each([1, 7, 1_440, 1_500])("a history with a write every %i minutes stays exact", (every) => {
-  const table = emptyTable();
-  const { historyMinutes } = queueLimits;
-  const lastMinute = 3 * historyMinutes + 5;
-  for (let minute = every; minute <= lastMinute; minute += every) {
-    const head = readQueueHead(table);
-    sampleQueue(table, head, { now: minute * 60_000, hasSpareRoom: () => true });
-    head.totals.completed += minute;
-    table.put(queueKeys.head, layout.encode(queueHeadLayout, head));
-  }
-  expect(table.count()).toBeLessThanOrEqual(historyMinutes + 1);
-  const minutes = Array.from({ length: historyMinutes }, (_, at) => lastMinute - at).reverse();
-  expect(readHistory(table, historyMinutes, lastMinute * 60_000)).toMatchObject(
-    minutes.map((at) => ({ atMs: at * 60_000, completed: at % every === 0 ? at : 0 })),
-  );
-});
+it.each([1, 7, 1_440, 1_500])(
+  "a history with a write every %i minutes stays exact",
+  { tags: "slow" },
+  (every) => {
+    const table = emptyTable();
+    const { historyMinutes } = queueLimits;
+    const lastMinute = 3 * historyMinutes + 5;
+    for (let minute = every; minute <= lastMinute; minute += every) {
+      const head = readQueueHead(table);
+      sampleQueue(table, head, { now: minute * 60_000, hasSpareRoom: () => true });
+      head.totals.completed += minute;
+      table.put(queueKeys.head, layout.encode(queueHeadLayout, head));
+    }
+    expect(table.count()).toBeLessThanOrEqual(historyMinutes + 1);
+    const minutes = Array.from({ length: historyMinutes }, (_, at) => lastMinute - at).reverse();
+    expect(readHistory(table, historyMinutes, lastMinute * 60_000)).toMatchObject(
+      minutes.map((at) => ({ atMs: at * 60_000, completed: at % every === 0 ? at : 0 })),
+    );
+  },
+);
 
 it("the names of the workers that have left last are kept, however early they joined", () => {
   const table = emptyTable();

@@ -225,7 +225,7 @@ it("a paused queue starts nothing, and a draining queue accepts nothing", () =>
     expect(ran).toEqual([1, 3]);
   }));
 
-it("the rate limit holds in every period, also after a rest", () =>
+it("the rate limit holds in every period, also after a rest", { tags: "slow" }, () =>
   withQueue({ rate: { jobs: 10, perMs: 2_000 } }, async (queue, cluster) => {
     const times: number[] = [];
     const clock = cluster.world.clock();
@@ -236,24 +236,28 @@ it("the rate limit holds in every period, also after a rest", () =>
     await cluster.until(() => times.length === 31, 6_000);
     const spans = times.slice(10).map((time, at) => time - (times[at] ?? 0));
     expect(Math.min(...spans)).toBeGreaterThanOrEqual(2_000);
-  }));
-
-it.each([900, 3_000])("the rate limit holds when assignments are held up for %i ms", (stallMs) =>
-  withQueue({}, async (queue, cluster) => {
-    const node = await cluster.client();
-    const times: number[] = [];
-    const own = await node.open(numbers({ rate: { jobs: 5, perMs: 500 } }));
-    own.work(() => times.push(node.clock.monotonic()), { concurrency: 50 });
-    await untilWorkers(queue, cluster, 1);
-    {
-      using _ = cluster.memory.partition([node.peer]);
-      await queue.addMany(Array.from({ length: 30 }, (_, value) => ({ value })));
-      await cluster.sleep(stallMs);
-    }
-    await cluster.until(() => times.length === 30, 10_000);
-    const spans = times.slice(5).map((time, at) => time - (times[at] ?? 0));
-    expect(Math.min(...spans)).toBeGreaterThanOrEqual(500);
   }),
+);
+
+it.each([900, 3_000])(
+  "the rate limit holds when assignments are held up for %i ms",
+  { tags: "slow" },
+  (stallMs) =>
+    withQueue({}, async (queue, cluster) => {
+      const node = await cluster.client();
+      const times: number[] = [];
+      const own = await node.open(numbers({ rate: { jobs: 5, perMs: 500 } }));
+      own.work(() => times.push(node.clock.monotonic()), { concurrency: 50 });
+      await untilWorkers(queue, cluster, 1);
+      {
+        using _ = cluster.memory.partition([node.peer]);
+        await queue.addMany(Array.from({ length: 30 }, (_, value) => ({ value })));
+        await cluster.sleep(stallMs);
+      }
+      await cluster.until(() => times.length === 30, 10_000);
+      const spans = times.slice(5).map((time, at) => time - (times[at] ?? 0));
+      expect(Math.min(...spans)).toBeGreaterThanOrEqual(500);
+    }),
 );
 
 it("the global concurrency holds over all workers, and a lost worker's share is used again", () =>
@@ -298,7 +302,7 @@ it("a queue that becomes full refuses only the last adds of a turn", () =>
     expect(adds.map(({ status }) => status)).toEqual(["fulfilled", "fulfilled", "rejected"]);
   }));
 
-it("a cancelled job leaves a record, aborts its run, and can be retried", () =>
+it("a cancelled job leaves a record, aborts its run, and can be retried", { tags: "slow" }, () =>
   withQueue({}, async (queue, cluster) => {
     const signals: AbortSignal[] = [];
     queue.work(
@@ -320,7 +324,8 @@ it("a cancelled job leaves a record, aborts its run, and can be retried", () =>
     const [first = ""] = ids;
     expect([await queue.cancel(first), await queue.retry(first)]).toEqual([false, true]);
     expect(await queue.waitFor(first)).toBe(2);
-  }));
+  }),
+);
 
 it("a promoted job starts at once", () =>
   withQueue({}, async (queue, cluster) => {

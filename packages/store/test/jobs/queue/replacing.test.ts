@@ -160,7 +160,7 @@ describe("a replacement", () => {
       expect(log).toEqual(["book 1", "undo 1", "book 3"]);
     }));
 
-  it("never deletes a dead letter that still has steps to undo", () =>
+  it("never deletes a dead letter that still has steps to undo", { tags: "slow" }, () =>
     withQueue({}, async (queue, cluster) => {
       const log: string[] = [];
       let isDown = true;
@@ -175,7 +175,8 @@ describe("a replacement", () => {
       await queue.retry("same");
       expect(await result).toBe(2);
       expect(log).toEqual(["book 1", "undo 1", "book 2"]);
-    }));
+    }),
+  );
 
   it("takes over when the retention removes such a dead letter", () =>
     withQueue({ retainFailed: { forMs: 5_000 } }, async (queue, cluster) => {

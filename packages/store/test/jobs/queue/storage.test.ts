@@ -20,20 +20,24 @@ async function kindsOfMail({ data }: Client): Promise<string[]> {
   return entries.map(([, { value }]) => decodeMail(value).kind);
 }
 
-it("jobs that are added, run and completed together take little more than one entry each", () =>
-  withQueue({}, async (queue, cluster) => {
-    const node = await cluster.client();
-    await queue.addMany(Array.from({ length: 500 }, (_, value) => ({ value })));
-    expect(await entriesOf(node, "jobs")).toBeLessThan(560);
-    const finish = Promise.withResolvers<void>();
-    const worker = queue.work(() => finish.promise, { concurrency: 500 });
-    await cluster.until(() => worker.running === 500);
-    expect(await entriesOf(node, "jobs")).toBeLessThan(560);
-    finish.resolve();
-    await worker.close();
-    expect(await queue.counts()).toMatchObject({ completed: 500 });
-    expect(await entriesOf(node, "jobs")).toBeLessThan(560);
-  }));
+it(
+  "jobs that are added, run and completed together take little more than one entry each",
+  { tags: "slow" },
+  () =>
+    withQueue({}, async (queue, cluster) => {
+      const node = await cluster.client();
+      await queue.addMany(Array.from({ length: 500 }, (_, value) => ({ value })));
+      expect(await entriesOf(node, "jobs")).toBeLessThan(560);
+      const finish = Promise.withResolvers<void>();
+      const worker = queue.work(() => finish.promise, { concurrency: 500 });
+      await cluster.until(() => worker.running === 500);
+      expect(await entriesOf(node, "jobs")).toBeLessThan(560);
+      finish.resolve();
+      await worker.close();
+      expect(await queue.counts()).toMatchObject({ completed: 500 });
+      expect(await entriesOf(node, "jobs")).toBeLessThan(560);
+    }),
+);
 
 it("generated ids sort in the order of adding, even within a millisecond", () =>
   withQueue({}, async (queue) => {

@@ -93,7 +93,7 @@ describe("node.schedule", () => {
       expect(gaps(times)).toEqual([5, 1]);
     }));
 
-  test("does not repeat a run that finishes while its node closes", () =>
+  test("does not repeat a run that finishes while its node closes", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       await aloneAt(cluster, "2027-01-01T02:59:57Z");
       const events: string[] = [];
@@ -111,7 +111,8 @@ describe("node.schedule", () => {
       await expect(ended).resolves.toBeUndefined();
       await cluster.sleep(6_000);
       expect(events).toEqual(["started", "finished"]);
-    }));
+    }),
+  );
 
   test.each([
     ["retry", [1, 2, 3]],

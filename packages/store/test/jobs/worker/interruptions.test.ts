@@ -61,24 +61,27 @@ it("a job that is on its way to a closing worker is not interrupted", () =>
     expect(await queue.attempts(job.id)).toEqual([]);
   }));
 
-it.each(["sleeping", "delayed"])("a job that is %s survives its worker", (state) =>
-  withQueue({ ...once, retry: { backoffMs: 30_000 } }, async (queue, cluster) => {
-    const handler = async (_: number, run: JobRun) => {
-      if (state === "sleeping") await run.sleep("pause", 30_000);
-      else if (run.attempt === 1) throw new Error("not yet");
-      return "done";
-    };
-    const node = await cluster.client();
-    (await node.open(numbers(once))).work(handler);
-    const job = await queue.add(1);
-    while ((await queue.get(job.id))?.state !== state) await cluster.sleep(20);
-    cluster.kill(node);
-    queue.work(handler);
-    expect(await queue.waitFor(job)).toBe("done");
-  }),
+it.each(["sleeping", "delayed"])(
+  "a job that is %s survives its worker",
+  { tags: "slow" },
+  (state) =>
+    withQueue({ ...once, retry: { backoffMs: 30_000 } }, async (queue, cluster) => {
+      const handler = async (_: number, run: JobRun) => {
+        if (state === "sleeping") await run.sleep("pause", 30_000);
+        else if (run.attempt === 1) throw new Error("not yet");
+        return "done";
+      };
+      const node = await cluster.client();
+      (await node.open(numbers(once))).work(handler);
+      const job = await queue.add(1);
+      while ((await queue.get(job.id))?.state !== state) await cluster.sleep(20);
+      cluster.kill(node);
+      queue.work(handler);
+      expect(await queue.waitFor(job)).toBe("done");
+    }),
 );
 
-it("an interrupted step is not repeated for the sake of its compensation", () =>
+it("an interrupted step is not repeated for the sake of its compensation", { tags: "slow" }, () =>
   withQueue(once, async (queue, cluster) => {
     let starts = 0;
     const handler = (_: number, run: JobRun) =>
@@ -92,7 +95,8 @@ it("an interrupted step is not repeated for the sake of its compensation", () =>
     expect(starts).toBe(1);
     await queue.retry(job.id);
     expect(await queue.waitFor(job.id)).toBe("paid");
-  }));
+  }),
+);
 
 it.each([
   ["sleep", 60],

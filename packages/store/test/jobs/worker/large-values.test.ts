@@ -9,7 +9,7 @@ import { hang } from "../setup.ts";
 const Texts = defineQueue("texts", { schema: z.string() });
 const large = "x".repeat(queueLimits.mailedValueBytes);
 
-it("the large value of a running job is stored once", () =>
+it("the large value of a running job is stored once", { tags: "slow" }, () =>
   inCluster(async (cluster) => {
     await cluster.dataNodes(1);
     const node = await cluster.client();
@@ -19,19 +19,24 @@ it("the large value of a running job is stored once", () =>
     await cluster.until(() => worker.running === 1);
     const stored = (await node.data.list()).find(({ name }) => name === "texts");
     expect(stored?.bytes).toBeLessThan(1.1 * large.length);
-  }));
+  }),
+);
 
-it("jobs start in their order and with their values, however large those are", () =>
-  inCluster(async (cluster) => {
-    await cluster.dataNodes(1);
-    const texts = await (await cluster.client()).open(Texts);
-    const values = ["a", `${large}b`, "c", `${large}d`, `${large}e`, "f"];
-    await texts.addMany(values.map((value) => ({ value })));
-    const seen: number[] = [];
-    texts.work((value) => void seen.push(values.indexOf(value)), { concurrency: 6 });
-    await cluster.until(() => seen.length === 6);
-    expect(seen).toEqual([0, 1, 2, 3, 4, 5]);
-  }));
+it(
+  "jobs start in their order and with their values, however large those are",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      await cluster.dataNodes(1);
+      const texts = await (await cluster.client()).open(Texts);
+      const values = ["a", `${large}b`, "c", `${large}d`, `${large}e`, "f"];
+      await texts.addMany(values.map((value) => ({ value })));
+      const seen: number[] = [];
+      texts.work((value) => void seen.push(values.indexOf(value)), { concurrency: 6 });
+      await cluster.until(() => seen.length === 6);
+      expect(seen).toEqual([0, 1, 2, 3, 4, 5]);
+    }),
+);
 
 it(
   "a job that is removed before its worker has read the value does not start, and frees its slot",

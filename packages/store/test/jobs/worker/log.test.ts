@@ -33,7 +33,7 @@ it("lines can be read while the job runs, and are stored by the time that it has
     expect((second?.at.getTime() ?? 0) - (first?.at.getTime() ?? 0)).toBeCloseTo(1_000, -2);
   }));
 
-it("any value can be logged", () =>
+it("any value can be logged", { tags: "slow" }, () =>
   withQueue({}, async (queue) => {
     const circle: { self?: object } = {};
     circle.self = circle;
@@ -53,7 +53,8 @@ it("any value can be logged", () =>
       `1 ${"x".repeat(998)}\ufffd…`,
       "1 ",
     ]);
-  }));
+  }),
+);
 
 it.each([
   { width: 1, least: 960, most: 1_024 },

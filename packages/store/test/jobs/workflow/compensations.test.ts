@@ -233,11 +233,15 @@ it("a step whose result is too large runs once, is reported as not undone, and i
     expect(log).toEqual(["hotel", "undo hotel"]);
   }));
 
-it("a job whose compensations keep timing out says that its steps were not undone", () =>
-  withQueue({ timeoutMs: 500, retry: { attempts: 5 } }, async (queue) => {
-    queue.work((_, run) => book(run, [], "flight", hang).then(refuse), { concurrency: 8 });
-    await expect(queue.waitFor(await queue.add(1))).rejects.toThrow(/not all steps.*were undone/);
-  }));
+it(
+  "a job whose compensations keep timing out says that its steps were not undone",
+  { tags: "slow" },
+  () =>
+    withQueue({ timeoutMs: 500, retry: { attempts: 5 } }, async (queue) => {
+      queue.work((_, run) => book(run, [], "flight", hang).then(refuse), { concurrency: 8 });
+      await expect(queue.waitFor(await queue.add(1))).rejects.toThrow(/not all steps.*were undone/);
+    }),
+);
 
 it("an interrupted step that never returns does not keep the other steps from being undone", () =>
   withQueue({ timeoutMs: 500, retry: { attempts: 1 } }, async (queue) => {

@@ -244,7 +244,7 @@ describe("a step", () => {
       }),
   );
 
-  it("with a compensation has no fallback while it may have had an effect", () =>
+  it("with a compensation has no fallback while it may have had an effect", { tags: "slow" }, () =>
     withQueue({}, async (queue, cluster) => {
       const log: string[] = [];
       let charge: () => unknown = hang;
@@ -264,40 +264,45 @@ describe("a step", () => {
       await queue.retry(job.id);
       await untilState(queue, cluster, job.id, "failed");
       expect(log).toEqual(["refund"]);
-    }));
+    }),
+  );
 
-  it("gives every run the same copy of its error, with its fields and its cause", () =>
-    withQueue({}, async (queue) => {
-      const seen: unknown[] = [];
-      const socket = new (class Socket {})();
-      const fields = { code: "card_declined", status: 402, raw: { codes: [51] }, socket };
-      const cause = new RangeError("too poor");
-      const thrown = Object.assign(new TypeError("declined", { cause }), fields, {
-        body: "x".repeat(9_000),
-      });
-      queue.work(async (_, run) => {
-        const charging = run.step("charge", () => Promise.reject(thrown), {
-          retry: { attempts: 1 },
+  it(
+    "gives every run the same copy of its error, with its fields and its cause",
+    { tags: "slow" },
+    () =>
+      withQueue({}, async (queue) => {
+        const seen: unknown[] = [];
+        const socket = new (class Socket {})();
+        const fields = { code: "card_declined", status: 402, raw: { codes: [51] }, socket };
+        const cause = new RangeError("too poor");
+        const thrown = Object.assign(new TypeError("declined", { cause }), fields, {
+          body: "x".repeat(9_000),
         });
-        await charging.catch((error: MosaikError) => seen.push(error.cause));
-        await run.sleep("pause", 11_000);
-      });
-      await queue.waitFor(await queue.add(1));
-      expect(seen).toHaveLength(2);
-      for (const error of seen as Error[]) {
-        expect({ ...error }).toEqual({
-          code: "card_declined",
-          status: 402,
-          raw: { codes: [51] },
+        queue.work(async (_, run) => {
+          const charging = run.step("charge", () => Promise.reject(thrown), {
+            retry: { attempts: 1 },
+          });
+          await charging.catch((error: MosaikError) => seen.push(error.cause));
+          await run.sleep("pause", 11_000);
         });
-        expect([error.name, error.message, error.stack]).toEqual([
-          "TypeError",
-          "declined",
-          thrown.stack,
-        ]);
-        expect(String(error.cause)).toBe("RangeError: too poor");
-      }
-    }));
+        await queue.waitFor(await queue.add(1));
+        expect(seen).toHaveLength(2);
+        for (const error of seen as Error[]) {
+          expect({ ...error }).toEqual({
+            code: "card_declined",
+            status: 402,
+            raw: { codes: [51] },
+          });
+          expect([error.name, error.message, error.stack]).toEqual([
+            "TypeError",
+            "declined",
+            thrown.stack,
+          ]);
+          expect(String(error.cause)).toBe("RangeError: too poor");
+        }
+      }),
+  );
 
   it("has an idempotency key that fits into a header, whatever its name and its job's id are", () =>
     withQueue({}, async (queue) => {
@@ -466,7 +471,7 @@ describe("a closing worker", () => {
       expect(await cluster.within(2_000, queue.waitFor(job))).toBe("done");
     }));
 
-  it("finishes the steps under a lock before it hands over", () =>
+  it("finishes the steps under a lock before it hands over", { tags: "slow" }, () =>
     withQueue({}, async (queue, cluster) => {
       const node = await cluster.client();
       const worker = (await node.open(numbers())).work(async (_, run) => {
@@ -480,7 +485,8 @@ describe("a closing worker", () => {
       await cluster.sleep(500);
       await worker.close();
       expect(await timeline(queue, job.id)).toEqual(["read completed", "write completed"]);
-    }));
+    }),
+  );
 
   it.each(["node", "worker"])(
     "completes the job whose handler awaits the close() of its %s",

@@ -69,7 +69,7 @@ describe("a job whose handler has not awaited a function with steps", () => {
     }),
   );
 
-  it("completes if all those steps finish, also when it is replayed", () =>
+  it("completes if all those steps finish, also when it is replayed", { tags: "slow" }, () =>
     withQueue({}, async (queue) => {
       let runs = 0;
       queue.work((isParent, run) => {
@@ -83,26 +83,31 @@ describe("a job whose handler has not awaited a function with steps", () => {
       await queue.waitFor(await queue.add(1));
       await queue.waitFor("child");
       expect(runs).toBe(2);
-    }));
+    }),
+  );
 
-  it("is left to the next worker if its own worker closes before the steps begin", () =>
-    withQueue({}, async (queue, cluster) => {
-      const begun = Promise.withResolvers<void>();
-      const handler = async (_: number, run: JobRun) => {
-        begun.resolve();
-        await cluster.sleep(100);
-        items.forEach(async (item) => {
-          await run.step(item, () => {});
-        });
-      };
-      const first = queue.work(handler);
-      const job = await queue.add(1);
-      await begun.promise;
-      await first.close();
-      queue.work(handler);
-      await queue.waitFor(job);
-      expect(await timeline(queue, job.id)).toEqual(items.map((item) => `${item} completed`));
-    }));
+  it(
+    "is left to the next worker if its own worker closes before the steps begin",
+    { tags: "slow" },
+    () =>
+      withQueue({}, async (queue, cluster) => {
+        const begun = Promise.withResolvers<void>();
+        const handler = async (_: number, run: JobRun) => {
+          begun.resolve();
+          await cluster.sleep(100);
+          items.forEach(async (item) => {
+            await run.step(item, () => {});
+          });
+        };
+        const first = queue.work(handler);
+        const job = await queue.add(1);
+        await begun.promise;
+        await first.close();
+        queue.work(handler);
+        await queue.waitFor(job);
+        expect(await timeline(queue, job.id)).toEqual(items.map((item) => `${item} completed`));
+      }),
+  );
 });
 
 describe.each([false, true])(
