@@ -2,7 +2,7 @@
 
 import { isChecking } from "mosaik/internal";
 import { type NetworkWatch, watchNetwork } from "mosaik/operations";
-import { afterAll, beforeAll, expect, onTestFailed, onTestFinished, test } from "vitest";
+import { afterAll, beforeAll, expect, inject, onTestFailed, onTestFinished, test } from "vitest";
 import { openTerminal } from "../open-terminal.ts";
 import {
   type Attempt,
@@ -216,12 +216,17 @@ test("every argument takes the names and ids that tables print", async () => {
     if (name.startsWith(stem)) things.push({ kind: "group", name, id });
   expect(things).toHaveLength(11);
 
+  // These are interchangeable within their kind. The last is tried, since a careless search would find the first.
+  const spared = ["data node", "stream", "group"].flatMap((kind) =>
+    things.filter((thing) => thing.kind === kind).slice(0, -inject("seedsMax")),
+  );
   let count = 0;
   const attempts = things.flatMap((thing): Attempt[] => {
     const isId = (word: string) =>
       /^[0-9a-f]+…$/.test(word) && thing.id.startsWith(word.slice(0, -1));
     const texts = [...printed].filter((word) => word === thing.name || isId(word));
     expect.soft(texts, thing.name).toHaveLength(thing.kind === "step" ? 1 : 2);
+    if (spared.includes(thing)) return [];
     return texts.map((text) => ({ ...thing, text, number: count++ }));
   });
   const faults = await findAll(attempts, async (attempt) => {
