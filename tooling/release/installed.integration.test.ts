@@ -82,7 +82,7 @@ describe.each([
     await checkQuickstart(context, [process.execPath, file], mdnsPort);
   });
 
-  // On each change, `loading.integration.test.ts` also runs it in the layout of npm.
+  // On each change, `loading.integration.test.ts` also runs it in the layout of npm, on Bun and Deno.
   it("run the mail queue", {
     timeout: checkMs,
     tags: manager === "npm" ? ["nightly"] : [],

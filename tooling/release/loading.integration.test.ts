@@ -108,9 +108,13 @@ describe.concurrent("in each runtime", () => {
     for (const { runtime } of runtimes) installRuntime(runtime);
   }, timeout);
 
-  it.for(runtimes)("the mail queue works: $runtime", ({ runtime, flags, mdnsPort }, context) =>
-    checkMails(context, [installRuntime(runtime), ...flags, join(cwd, "mails.mts")], mdnsPort),
-  );
+  // On each change, the test of folders runs on both versions of Node.js, and the backend template has a queue on the older.
+  for (const { runtime, flags, mdnsPort } of runtimes) {
+    const tags = runtime.startsWith("node@") ? ["nightly"] : [];
+    it(`the mail queue works: ${runtime}`, { tags }, (context) =>
+      checkMails(context, [installRuntime(runtime), ...flags, join(cwd, "mails.mts")], mdnsPort),
+    );
+  }
 
   it.for(runtimes)(
     "a locked or damaged folder is not taken for a failed disk: $runtime",
@@ -321,7 +325,8 @@ describe("mosaik/testing", () => {
 
   it("works in vitest 5", { timeout }, () => checkVitest(cwd));
 
-  it.each(["3.2.4", "4.1.0"])(
+  // On each change, the oldest and the newest version run.
+  it.each(["3.2.4", "4.1.0"].slice(0, inject("seedsMax")))(
     "installs and works beside vitest %s",
     { timeout },
     async (version) => {

@@ -28,10 +28,16 @@ beforeAll(async () => {
 afterAll(() => rm(folder, { recursive: true, force: true }), timeout);
 
 test("the project passes its tests and its type checker", async () => {
-  await run("npm", ["install", "--no-audit", "--no-fund"], { cwd });
   expect(await run("npm", ["test"], { cwd })).toMatch(/ pass 3$/m);
-  expect(await run(oldestNode(), ["--test"], { cwd })).toMatch(/ pass 3$/m);
   await run("npm", ["run", "typecheck"], { cwd });
+});
+
+// On each change, `pnpm new` has installed the project, and the rolling restart runs it on the oldest Node.js.
+test("it installs again, and passes its tests on the oldest Node.js", {
+  tags: "nightly",
+}, async () => {
+  await run("npm", ["install", "--no-audit", "--no-fund"], { cwd });
+  expect(await run(oldestNode(), ["--test"], { cwd })).toMatch(/ pass 3$/m);
 });
 
 test("npm run dev ships an order, and ends with Ctrl-C", async () => {
@@ -96,7 +102,11 @@ test("no request fails and no job is lost in a rolling restart, or when the lead
   }
 
   await traffic.expectServing();
-  for (const pod of deployment.pods) {
+  // The pods of a role are alike, so only the complete run restarts them all.
+  const restarted = process.env["MOSAIK_COMPLETE"]
+    ? deployment.pods
+    : [await findLeader(), ...deployment.pods.filter(({ name }) => /^(worker|api)-0$/.test(name))];
+  for (const pod of restarted) {
     traffic.phase = `restart of ${pod.name}`;
     expect(await deployment.stop(pod, "SIGTERM"), `exit code of ${pod.name}`).toBe(0);
     await deployment.start(pod);

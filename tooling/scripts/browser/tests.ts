@@ -10,7 +10,7 @@ const { MOSAIK_COMPLETE } = process.env;
  */
 const ofBrowsers = [
   "packages/*/test/browser/**/*.test.ts",
-  "packages/primitives/src/**/*.test.ts",
+  "packages/primitives/src/**/!(prepare-value).test.ts",
   "packages/transport/test/{link,loopback,memory-network}.test.ts",
   "packages/discovery/test/service.integration.test.ts",
   "packages/streams/test/basics.test.ts",
@@ -19,7 +19,6 @@ const ofBrowsers = [
   "packages/groups/test/basics.test.ts",
   "packages/store/src/jobs/schedule/cron.test.ts",
   "packages/store/test/client/client.test.ts",
-  "packages/store/test/map/map.test.ts",
 ];
 
 /**
@@ -31,6 +30,7 @@ const unchanged = [
   ...globSync("packages/{transport,discovery,streams,functions,groups,store}/src/**/*.test.ts", {
     cwd: join(import.meta.dirname, "..", "..", ".."),
   }),
+  "packages/primitives/src/values/prepare-value.test.ts", // loads five libraries of schemas
   "packages/transport/test/{conformance-memory,diagnostics,memory-simulation,move}.test.ts",
   "packages/discovery/test/simulation/{hostile,scenarios}.test.ts",
   "packages/streams/test/*.test.ts",
@@ -41,6 +41,7 @@ const unchanged = [
   "packages/groups/test/raft/{checkpoint,election,log-fetch}.test.ts",
   "packages/store/test/collection/watch.test.ts",
   "packages/store/test/engine/machine.test.ts",
+  "packages/store/test/map/map.test.ts",
   "packages/store/test/spaces/moves.test.ts",
 ];
 

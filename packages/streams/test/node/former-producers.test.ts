@@ -1,16 +1,29 @@
 /** @module-tag slow */
 
-import { queryObjects } from "node:v8";
-import { expect, it } from "vitest";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
+import { expect, it, onTestFinished } from "vitest";
 import { IncomingStream } from "../../src/consumer/incoming-stream.ts";
 import { defineStream } from "../../src/index.ts";
 import { inCluster } from "../cluster.ts";
 
 const Numbers = defineStream<number>("numbers");
 
+/** Follows every stream that gets a message. A spy would keep the streams alive. */
+function trackStreams() {
+  const streams: WeakRef<IncomingStream>[] = [];
+  const { message } = IncomingStream.prototype;
+  onTestFinished(() => void Object.assign(IncomingStream.prototype, { message }));
+  IncomingStream.prototype.message = function (received) {
+    if (!streams.some((stream) => stream.deref() === this)) streams.push(new WeakRef(this));
+    message.call(this, received);
+  };
+  return streams;
+}
+
 it("a consumer keeps the unread items and the positions of former producers, but not their streams", () =>
   inCluster(async (cluster) => {
-    const before = queryObjects(IncomingStream, { format: "count" });
+    const streams = trackStreams();
     const consumer = (await cluster.node()).streams.consume(Numbers);
     for (let item = 0; item < 10; item++) {
       const node = await cluster.node();
@@ -20,6 +33,8 @@ it("a consumer keeps the unread items and the positions of former producers, but
     }
     await cluster.sleep(60_000);
     for (let item = 5; item < 10; item++) expect(await consumer.receive()).toBe(item);
-    expect(queryObjects(IncomingStream, { format: "count" })).toBeLessThanOrEqual(before);
+    setFlagsFromString("--expose-gc");
+    runInNewContext("gc")();
+    expect(streams.map((stream) => stream.deref() !== undefined)).toEqual(Array(10).fill(false));
     expect(consumer.position.size).toBe(10);
   }));
