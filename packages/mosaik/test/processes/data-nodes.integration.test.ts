@@ -80,7 +80,11 @@ test("transactions go on and stay atomic when the leader freezes or is killed, a
   expect(balances).toEqual([ann, bob, -ann - bob]);
 });
 
-test("a busy queue moves to another space, runs each job once, and no longer needs its old data node", async (context) => {
+// On every change, ../spaces/move.test.ts moves a queue with its jobs and workers, and spaces.integration.test.ts of the
+// command line moves data between processes under writes.
+test("a busy queue moves to another space, runs each job once, and no longer needs its old data node", {
+  tags: "nightly",
+}, async (context) => {
   const { node, start, startDataNode } = await startCluster(context);
   const [old, , ...workers] = await Promise.all([
     startDataNode({ founders: 1, space: "default" }),
@@ -117,7 +121,11 @@ test("a busy queue moves to another space, runs each job once, and no longer nee
   await expect.poll(runs, patience).toEqual(added);
 });
 
-test("a replica moves to a data node that joins, and no write is lost meanwhile", async (context) => {
+// On every change, "growing and draining" in the store's simulation of placement moves replicas under writes, and
+// placement.integration.test.ts of the command line moves them between real disks.
+test("a replica moves to a data node that joins, and no write is lost meanwhile", {
+  tags: "nightly",
+}, async (context) => {
   const { node, startDataNode } = await startCluster(context);
   const spaces = ["default", "events"];
   const startOne = () => startDataNode({ space: spaces, founders: 3, replicas: 3 });
