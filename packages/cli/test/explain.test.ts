@@ -43,6 +43,8 @@ test.each([
   ["db-2 disappeared", ["node.disappeared"]],
   ["ledger and orders keep changing their leaders", ["group.unstable"]],
   ["1 of 1 node has not been read yet", ["access.queued"]],
+  ["2 of 3 nodes cannot be inspected", ["access.failed"]],
+  ["Clients without an address cannot be inspected", ["access.no-address"]],
   ["ledger has split in two (split brain)", ["group.split-brain"]],
   ["No data node serves requests in the space events", ["data.unserved"]],
   ["reported The freezer 3 is too warm", []],

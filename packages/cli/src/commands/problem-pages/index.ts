@@ -90,7 +90,7 @@ function kindsOf(id: string): string[] {
 function patternOf(template: string): RegExp {
   const source = template
     .replaceAll(/[()]/g, "\\$&")
-    .replaceAll(placeholders, ".+")
+    .replaceAll(placeholders, (placeholder) => placeholder.replaceAll(/N nodes|[A-Z]+/g, ".+"))
     .replaceAll(/\w+/g, (word) => `(?:${formsOf(word).join("|")})`);
   return new RegExp(`^${source}$`);
 }
