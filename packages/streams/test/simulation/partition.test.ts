@@ -1,11 +1,12 @@
-import { describe, expect, inject, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { defineStream } from "../../src/index.ts";
 import { inCluster, type Node } from "../cluster.ts";
 
 const Word = defineStream<string>("word");
 
 describe("after a partition of one node, with all nodes producing and consuming", () => {
-  it.each([1, 6, 2, 3, 4, 5].slice(0, inject("casesMax")))(
+  // This guards against a regression, and each seed ends the partition at another moment, so all of them run.
+  it.each([1, 2, 3, 4, 5, 6])(
     "all subscriptions are established again, seed %i",
     { tags: "slow" },
     async (seed) => {
