@@ -2,8 +2,8 @@ import { globSync, readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { basename, join, sep } from "node:path";
 import { defineConfig, mergeConfig, type TestUserConfig } from "vitest/config";
-import * as unitWorkers from "./tooling/config/unit-workers.ts";
 import shared from "./tooling/config/vitest.shared.ts";
+import { execArgv, unitWorkers } from "./tooling/config/workers.ts";
 import { LongestFirst } from "./tooling/scripts/longest-first.ts";
 
 // The name of a test file says when it runs. tooling/scripts/README.md explains the tiers.
@@ -62,8 +62,9 @@ export default defineConfig({
         include: [integration],
         exclude: isolated,
         setupFiles: ["packages/transport/test/reset-log.ts"],
-        // They wait for leases and elections for a third of their time. Vitest 5.1 would cut "150%" down to "100%".
-        maxWorkers: Math.ceil(1.5 * availableParallelism()),
+        execArgv,
+        // They wait for leases and elections for half of their time. Vitest 5.1 would cut "200%" down to "100%".
+        maxWorkers: 2 * availableParallelism(),
         sequence: { groupOrder: 1 },
       }),
       project({
@@ -71,6 +72,7 @@ export default defineConfig({
         isolate: true,
         include: isolated,
         exclude: [release],
+        execArgv,
         sequence: { groupOrder: 2 },
       }),
       // These install the packed packages, as users do.

@@ -1,7 +1,8 @@
 import { mergeConfig } from "vitest/config";
 import shared from "../../tooling/config/vitest.shared.ts";
+import { execArgv } from "../../tooling/config/workers.ts";
 
-/** Tests that drive pages in a real Chromium from Node: one file after the other, with one browser. */
+/** Tests that drive pages in a real Chromium from Node: two files at a time, each worker with its own browser. */
 export default mergeConfig(shared, {
   test: {
     name: "inspector",
@@ -9,7 +10,9 @@ export default mergeConfig(shared, {
     testTimeout: 300_000,
     hookTimeout: 600_000,
     expect: { poll: { timeout: 60_000 } },
-    maxWorkers: 1,
-    sequence: { groupOrder: 1 }, // beside the tests within pages
+    globalSetup: ["test/browser/global-setup.ts"],
+    execArgv,
+    maxWorkers: 2,
+    sequence: { groupOrder: 2 }, // after the tests within pages
   },
 });

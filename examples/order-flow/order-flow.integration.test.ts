@@ -51,7 +51,9 @@ async function setUpCluster() {
   };
 }
 
+// On every change, `roles.test.ts` hands over between builders, and `../sequencer` kills leaders in virtual time.
 test("every order is in exactly one block after a kill of the leading builder and a rolling deploy", {
+  tags: "nightly",
   timeout: 300_000,
 }, async () => {
   const { node, start, programOf } = await setUpCluster();

@@ -18,7 +18,7 @@ const inPages = mergeConfig(
       exclude: nodeTests,
       isolate: false, // a page for each file would load everything again
       maxWorkers: 1, // pages side by side would be each other's load
-      sequence: { groupOrder: 1 }, // beside the tests that drive pages: both wait much
+      sequence: { groupOrder: 1 },
       browser: {
         enabled: true,
         headless: true,

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { promisify } from "node:util";
 import { beforeAll, describe, expect, it } from "vitest";
+import { execArgv } from "../config/workers.ts";
 import { bundleArguments, oldestNode } from "../scripts/processes/runtimes.ts";
 import type { Example } from "./src/examples.ts";
 import { files, generate, isWhole, root } from "./src/generated.ts";
@@ -39,8 +40,7 @@ describe("the examples of the documentation, run one after the other in one proc
     const paths = running.map(({ path }) => path);
     const child = fork(join(import.meta.dirname, "src/run-all.ts"), paths, {
       execPath: oldestNode(),
-      // Optimising the WebAssembly of PGlite takes longer than all the queries that it would speed up.
-      execArgv: [...nodeArguments, "--liftoff-only"],
+      execArgv: [...nodeArguments, ...execArgv],
       stdio: ["ignore", "ignore", "pipe", "ipc"],
       timeout: isWhole ? runMsMax : runMsMax / 4,
       killSignal: "SIGKILL",

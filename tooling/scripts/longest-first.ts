@@ -4,7 +4,8 @@ import { BaseSequencer, type TestSpecification } from "vitest/node";
  * The test files that run for long, although they are short texts. The tests with many processes, such as the demo's,
  * are not listed, because they would starve each other if they all started together.
  */
-const longRunning = /tooling\/(doctest|site|simulator)\/|\/(reach|loading|project)\./;
+const longRunning =
+  /tooling\/(doctest|site|simulator)\/|\/(reach|loading|project|power|frozen|security-guide)\./;
 
 /**
  * Starts the long tests first, so that no processor idles while the last of them ends. In a new clone, Vitest knows no

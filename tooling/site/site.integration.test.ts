@@ -7,6 +7,7 @@ import { gzipSync } from "node:zlib";
 import MiniSearch from "minisearch";
 import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright";
 import { afterAll, beforeAll, describe, expect, inject, onTestFinished, test } from "vitest";
+import { execArgv } from "../config/workers.ts";
 import { findSerious } from "../scripts/browser/accessibility.ts";
 import { chromiumFlags, findChromium } from "../scripts/browser/chromium.ts";
 import { targetOf } from "./src/links.ts";
@@ -20,7 +21,7 @@ let buildOutput = "";
 
 beforeAll(async () => {
   const build = [join(import.meta.dirname, "src", "build.ts"), folder];
-  const args = ["--conditions=mosaik-source", ...build];
+  const args = [...execArgv, "--conditions=mosaik-source", ...build];
   const { stdout, stderr } = await promisify(execFile)(process.execPath, args);
   buildOutput = stdout + stderr;
   for (const file of globSync("**/*.html", { cwd: folder }))
