@@ -23,11 +23,11 @@ async function detect(name: string, signal: AbortSignal): Promise<Detection> {
   return JSON.parse(stdout);
 }
 
-/** This one shows on every change that planting works. The others test the models rather than the product, at night. */
-const alwaysPlanted = "throw-acknowledges";
+/** These show on every change that planting works. The others test the models rather than the product, at night. */
+const alwaysPlanted = ["stale-read", "unsynced-journal", "throw-acknowledges"];
 
 for (const bug of await listBugs()) {
-  const tags = bug.name === alwaysPlanted ? [] : ["nightly"];
+  const tags = alwaysPlanted.includes(bug.name) ? [] : ["nightly"];
   const { scenario, workloads } = scenarioOf(bug);
   test(`${scenario} catches ${bug.name} in a seed that passes without it`, { tags }, async ({
     signal,

@@ -10,7 +10,7 @@ const bugs = [
   [8, "11a", "not linearizable"],
 ] as const;
 
-it.each(bugs.slice(0, inject("seedsMax")))(
+it.each(bugs.slice(0, inject("casesMax")))(
   "seed %i fails with planted bug %s, and passes without it",
   async (seed, name, violation) => {
     const mutant = mutants.find((one) => one.name === name);

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { type Patch, withSources } from "@mosaik/simulator/plant";
-import { afterAll, beforeAll, describe, expect, inject, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { createNode, silentLogger } from "../../src/index.ts";
 import { buildUndoLibrary, Disk } from "../soak/power/disk.ts";
 import { entriesOf, lonely, Slots } from "./steps.ts";
@@ -52,19 +52,15 @@ describe.runIf(process.platform === "linux")("a power failure", () => {
     expect(await lostKeys(dir, Number(stdout))).toEqual([]);
   });
 
-  // These show that the test above can fail. They run together, because each waits for a read to time out.
-  const missingSyncs: [string, Patch][] = [
+  // These run together, because each waits for a read to time out.
+  test.concurrent.each<[string, Patch]>([
     ["the journal", { from: "? constants.O_DSYNC :", to: "? constants.O_RDWR :" }],
     ["SQLite", { from: "synchronous = FULL", to: "synchronous = OFF" }],
-  ];
-  test.concurrent.each(missingSyncs.slice(0, inject("seedsMax")))(
-    "destroys the data of a data node that does not sync %s",
-    async (_, patch) => {
-      const { dir, stdout } = await losePowerAfter("checkpoint-writer.ts", [patch]);
-      // The data node knows that it had data, so it refuses to serve an empty key space.
-      await expect(lostKeys(dir, Number(stdout))).rejects.toMatchObject({ code: "NO_QUORUM" });
-    },
-  );
+  ])("destroys the data of a data node that does not sync %s", async (_, patch) => {
+    const { dir, stdout } = await losePowerAfter("checkpoint-writer.ts", [patch]);
+    // The data node knows that it had data, so it refuses to serve an empty key space.
+    await expect(lostKeys(dir, Number(stdout))).rejects.toMatchObject({ code: "NO_QUORUM" });
+  });
 
   test.each([
     { moment: "before a restore is synced", pattern: "state-2*", kept: "old" },
