@@ -53,6 +53,9 @@ const optionNames: OptionNames<KeyvStoreOptions> = {
   space: true,
 };
 
+/** Keyv 5 and cache-manager drop the error of a `get`, so without this warning a failure would look like a cold cache. */
+const failedCallMessage = "a call of a Keyv store has failed";
+
 const keySchema = v.tuple([v.string(), v.string()]);
 /** Keyv's text as it is. If the key was hashed, the original key is kept beside the text, for the iterator. */
 const valueSchema = v.union([v.string(), v.object({ key: v.string(), text: v.string() })]);
@@ -63,7 +66,8 @@ type KeyvEntries = SharedMap<EntryKey, EntryValue>;
 /**
  * A store for Keyv 5 and 6, and so for cache-manager and NestJS, that keeps its entries in a shared map. Every process
  * reads the latest value, and expired entries are removed by the data nodes. Give each Keyv its own store:
- * a second Keyv with another namespace throws a `TypeError`.
+ * a second Keyv with another namespace throws a `TypeError`. If a Keyv 6 without a namespace is given the store of a Keyv
+ * that has one, the calls of both fail with a `TypeError`, because the store cannot tell them apart.
  *
  * Its methods reject with `NO_QUORUM`, `UNAVAILABLE` or `UNKNOWN_OUTCOME` after ten seconds without a majority of the
  * data nodes, with `TOO_LARGE` for a value of more than 500 KiB, and with `QUOTA_EXCEEDED`. Keyv often turns an error
@@ -113,8 +117,8 @@ export class KeyvStore {
   readonly #loggedAtMs = new Map<string, number>();
   #namespace: string | undefined;
   #keyvCount = 0;
-  /** True if the latest Keyv has set no namespace, although an earlier Keyv has. */
-  #isNamespaceBorrowed = false;
+  /** The numbers of the Keyv instances that have set no namespace, although an earlier Keyv has. */
+  readonly #withoutNamespace = new Set<number>();
 
   /**
    * Creates the store. It does not contact the data nodes until its first use.
@@ -161,7 +165,9 @@ export class KeyvStore {
    */
   on(_event: string, _listener: (...args: never[]) => void): this {
     this.#keyvCount++;
-    this.#isNamespaceBorrowed = this.#keyvCount > 1 && this.#namespace !== undefined;
+    // A Keyv that has a namespace sets it right after this call.
+    if (this.#keyvCount > 1 && this.#namespace !== undefined)
+      this.#withoutNamespace.add(this.#keyvCount);
     return this;
   }
 
@@ -263,7 +269,7 @@ export class KeyvStore {
 
   /** A single Keyv may rename its namespace, and several may share one, but a store cannot tell their calls apart. */
   #setNamespace(namespace: string | undefined): void {
-    this.#isNamespaceBorrowed = false;
+    this.#withoutNamespace.delete(this.#keyvCount);
     if (this.#keyvCount > 1 && namespace !== this.#namespace) {
       throw new TypeError(
         `this KeyvStore already serves a Keyv with the namespace "${this.#namespace ?? ""}", so it cannot also serve "${namespace ?? ""}": create a KeyvStore for each Keyv`,
@@ -274,12 +280,12 @@ export class KeyvStore {
 
   #storedNamespace(): string {
     // Keyv 6 does not say that it has no namespace, so this shows only at the next call, which may be another Keyv's.
-    if (this.#isNamespaceBorrowed) {
-      this.#isNamespaceBorrowed = false;
-      this.#log.warn(
-        "a Keyv without a namespace uses the namespace of another Keyv, because they share one KeyvStore, so clear() on one deletes the entries of both: create a KeyvStore for each Keyv",
-        { map: this.#name },
+    if (this.#withoutNamespace.size > 0) {
+      const error = new TypeError(
+        `this KeyvStore serves a Keyv with the namespace "${this.#namespace}" and a Keyv without a namespace, whose clear() would delete the entries of both: create a KeyvStore for each Keyv`,
       );
+      this.#warn(failedCallMessage, error);
+      throw error;
     }
     return storedKey(this.#namespace ?? "");
   }
@@ -339,8 +345,7 @@ export class KeyvStore {
       // The callback of a transaction may wait for `clear` too, which has no time limit.
       return await outside(work);
     } catch (error) {
-      // Keyv 5 drops the error of a `get` without even emitting it, so an outage would look like a cold cache.
-      this.#warn("a call of a Keyv store has failed", error);
+      this.#warn(failedCallMessage, error);
       throw error;
     }
   }

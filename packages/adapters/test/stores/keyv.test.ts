@@ -48,17 +48,23 @@ function recordWarnings() {
   return { log, lines };
 }
 
-it("a Keyv 6 without a namespace that takes over the namespace of another Keyv causes one warning", async () => {
+it("a Keyv 6 without a namespace fails on the store of a Keyv that has one, and clears nothing", async () => {
   const { log, lines } = recordWarnings();
   await using node = await createTestNode({ log });
   const store = new KeyvStore(node);
-  await new Keyv6(store, { namespace: "a" }).get("nail");
-  await new Keyv6(store, { namespace: "a" }).get("nail");
+  await new Keyv6(store, { namespace: "carts" }).set("ann", "nails");
+  expect(await new Keyv6(store, { namespace: "carts" }).get("ann")).toBe("nails");
   expect(lines).toEqual([]);
-  const keyv = new Keyv6(store);
-  await keyv.get("nail");
-  await keyv.get("nail");
-  expect(lines).toEqual([expect.stringContaining("share one KeyvStore")]);
+
+  const pages = new Keyv6(store);
+  const remedy = "create a KeyvStore for each Keyv";
+  await expect(pages.set("ann", "a page")).rejects.toThrow(remedy);
+  expect(lines).toEqual([expect.stringContaining("a call of a Keyv store has failed")]);
+  await expect(pages.clear()).rejects.toThrow(TypeError);
+  // A further Keyv with the namespace does not make the store forget the one without.
+  await expect(new Keyv6(store, { namespace: "carts" }).get("ann")).rejects.toThrow(remedy);
+  await expect(pages.clear()).rejects.toThrow(remedy);
+  expect(await new Keyv6(new KeyvStore(node), { namespace: "carts" }).get("ann")).toBe("nails");
 });
 
 describe.each(Object.entries(versions))("%s", (_version, keyvOf) => {
