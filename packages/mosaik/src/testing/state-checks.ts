@@ -10,7 +10,7 @@ import {
   VersionCommand,
   VersionedMachine,
 } from "@mosaik/groups/internal";
-import { isPromise } from "@mosaik/primitives/internal";
+import { hasSameContent, isPlainObject, isPromise, isSameValue } from "@mosaik/primitives/internal";
 import { stateChecking } from "./config.ts";
 import { tellAuthor } from "./real-work.ts";
 
@@ -77,6 +77,11 @@ class CheckedMachine extends VersionedMachine<unknown, unknown, unknown, unknown
     try {
       const result = super.apply(command, context);
       isRejected = !this.#canEncode(result);
+      if (!isRejected && looksLikeNextState(result, state) && isSameValue(before, state)) {
+        this.#fail(
+          `has changed nothing in the command ${showCall(command)}, but has returned ${show(result)}, which looks like the next state. A result is not stored, so change the state in place. If it is only an answer, give it other fields than the state has`,
+        );
+      }
       return result;
     } finally {
       const path = this.#read(
@@ -185,6 +190,13 @@ class CheckedMachine extends VersionedMachine<unknown, unknown, unknown, unknown
   #fail(problem: string, options?: ErrorOptions): void {
     this.#host.fail(new Error(`the machine "${this.#definition.name}" ${problem}`, options));
   }
+}
+
+/** True if a result has exactly the fields of the state, with other values, as the result of a reducer has. */
+function looksLikeNextState(result: unknown, state: object): boolean {
+  if (!isPlainObject(result) || !isPlainObject(state)) return false;
+  const fieldsOf = (value: object): string[] => Object.keys(value).sort();
+  return isSameValue(fieldsOf(result), fieldsOf(state)) && !hasSameContent(result, state);
 }
 
 /** Decides which calls are checked. It counts work instead of time, so every run of a test checks the same calls. */

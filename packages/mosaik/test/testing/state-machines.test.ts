@@ -224,6 +224,38 @@ describe("the checks of a plain state", () => {
     await expect(node.close()).rejects.toBe(await failure);
   });
 
+  const Till = defineMachine("till", {
+    initial: () => ({ total: 0, sales: 0 }),
+    apply: {
+      reduce: ({ total, sales }, cents: number) => ({ sales: sales + 1, total: total + cents }),
+      add: (state, cents: number) => {
+        const before = { total: state.total, sales: state.sales };
+        state.total += cents;
+        return before;
+      },
+      quote: ({ total }, cents: number) => ({ total: total + cents }),
+    },
+    query: { read: ({ total }) => total },
+  });
+
+  test("fail a command that returns the next state instead of changing the state", async () => {
+    const failure = nextUnhandled();
+    const { node, group } = await startAlone(Till);
+    await group.execute("reduce", 5);
+    await expect(node.close()).rejects.toThrow(
+      "has changed nothing in the command reduce(5), but has returned { sales: 1, total: 5 }",
+    );
+    await failure;
+  });
+
+  test("accept a result that is the former state, the unchanged state, or has other fields", async () => {
+    const { node, group } = await startAlone(Till);
+    expect(await group.execute("add", 5)).toEqual({ total: 0, sales: 0 });
+    expect(await group.execute("add", 0)).toEqual({ total: 5, sales: 0 });
+    expect(await group.execute("quote", 2)).toEqual({ total: 7 });
+    await node.close();
+  });
+
   test("cover every command while the state is small", { tags: "slow" }, async () => {
     const failure = nextUnhandled();
     const { node, group } = await startAlone(Shop);
