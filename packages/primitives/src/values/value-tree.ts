@@ -174,9 +174,15 @@ export function looksTheSame(one: unknown, other: unknown): boolean {
 /**
  * True if {@link looksTheSame} or {@link hasSameContent} holds, apart from fractions that differ by less than one part in
  * 10¹². Functions such as `Math.pow` round differently from one version of an engine to the next.
+ *
+ * @param fields - with `"shared"`, a field that only one of two plain objects has is no difference.
  */
-export function isNearlyTheSame(one: unknown, other: unknown): boolean {
-  const rules = { ...byIdentity, ignoresRounding: true };
+export function isNearlyTheSame(
+  one: unknown,
+  other: unknown,
+  fields: "all" | "shared" = "all",
+): boolean {
+  const rules = { ...byIdentity, ignoresRounding: true, onlySharedFields: fields === "shared" };
   return (
     isEqual(one, other, codecDepthMax, { ...rules, compared: new Map() }) ||
     isEqual(one, other, codecDepthMax, { ...rules, ignoresOrder: true })
@@ -204,6 +210,7 @@ interface Rules {
   readonly needsVisibleState?: boolean;
   readonly ignoresOrder?: boolean;
   readonly ignoresRounding?: boolean;
+  readonly onlySharedFields?: boolean;
   /** If true, an instance does not even equal itself. */
   readonly plainOnly: boolean;
   /** The pairs of instances that have been compared, or `undefined` if instances are compared by identity. */
@@ -224,7 +231,10 @@ function isEqual(one: unknown, other: unknown, depthLeft: number, rules: Rules):
   if (one === null || other === null || depthLeft === 0) return false;
   const below = depthLeft - 1;
   if (Array.isArray(one)) return Array.isArray(other) && haveEqualItems(one, other, below, rules);
-  if (isRecord(one)) return isRecord(other) && haveEqualFields(one, other, below, rules);
+  if (isRecord(one)) {
+    const compare = rules.onlySharedFields ? haveEqualSharedFields : haveEqualFields;
+    return isRecord(other) && compare(one, other, below, rules);
+  }
   if (isBinary(one)) {
     if (!isBinary(other)) return false;
     if (rules.ignoresRounding && one instanceof Float64Array && other instanceof Float64Array)
@@ -290,6 +300,17 @@ function haveEqualFields(one: Fields, other: Fields, depthLeft: number, rules: R
     next++;
   }
   return skipUndefined(other, otherKeys, next) === otherKeys.length;
+}
+
+function haveEqualSharedFields(
+  one: Fields,
+  other: Fields,
+  depthLeft: number,
+  rules: Rules,
+): boolean {
+  return Object.keys(one)
+    .filter((key) => one[key] !== undefined && other[key] !== undefined)
+    .every((key) => isEqual(one[key], other[key], depthLeft, rules));
 }
 
 /** The index of the first key from `start` on whose field is defined. */

@@ -17,11 +17,11 @@ interface Release {
 
 /**
  * Folds ten orders with the first release, of which the first expires, and then starts each further release in turn.
- * Returns the number of entries that the last one has, or the code of its error.
+ * Returns the number of entries that the last one has, or the code of its error. Each order also has the fields of `extra`.
  */
 async function deploy(
   releases: readonly Release[],
-  { note = "", codec }: { note?: string; codec?: Codec } = {},
+  { note = "", codec, extra }: { note?: string; codec?: Codec; extra?: object } = {},
 ): Promise<number | string | undefined> {
   let outcome: number | string | undefined;
   await inCluster(async (cluster) => {
@@ -29,18 +29,19 @@ async function deploy(
     const node = await viewer(cluster);
     const logOf = (schema: typeof Order) =>
       defineEventLog("orders", { schema, codec, retain: { forMs: 4_000 } });
-    const log = await node.open(logOf(Order));
+    const log = await node.open(logOf(Order.loose()));
+    const append = (id: string) => log.append({ id, note, ...extra });
     for (const [index, { schema, reduce }] of releases.entries()) {
       const rules = { key: ({ id }: AnyOrder) => id, initial: (): unknown => null, reduce };
       await using view: LogView<unknown> = node.views.fold(
         defineView("latest", { from: logOf(schema), version: 1, ...rules }),
       );
       if (index === 0) {
-        await log.append({ id: "expired", note });
+        await append("expired");
         await cluster.sleep(6_000);
-        for (let n = 0; n < 8; n++) await log.append({ id: `order ${n}`, note });
+        for (let n = 0; n < 8; n++) await append(`order ${n}`);
       }
-      await log.append({ id: "last", note });
+      await append("last");
       outcome = await view.catchUp().then(
         () => view.size,
         () => view.error?.code,
@@ -99,6 +100,53 @@ test("a release that gains a field and a counter for it is refused without a new
     reduce: (_, { isGift }) => ({ orders: 1, gifts: isGift ? 1 : 0 }),
   };
   expect(await deploy([before, after])).toBe("INVALID_CONFIG");
+});
+
+const Sale = z.object({ lines: z.array(z.object({ cents: z.number() })) });
+const Line = z.object({ cents: z.number(), discount: z.number().optional() });
+const DiscountedSale = z.object({ lines: z.array(Line) });
+type AnySale = z.infer<typeof DiscountedSale>;
+type SaleReducer = (sale: AnySale) => NonNullable<unknown>;
+
+const gross = ({ lines }: AnySale) => lines.reduce((sum, { cents }) => sum + cents, 0);
+const discounts = ({ lines }: AnySale) =>
+  lines.reduce((sum, line) => sum + (line.discount ?? 0), 0);
+const net = (sale: AnySale) => gross(sale) - discounts(sale);
+
+/** Deploys a schema that no longer strips the discounts which the log has always had. */
+function deployDiscounts(before: SaleReducer, after: SaleReducer) {
+  const release = (sale: typeof Sale, reduce: SaleReducer): Release => ({
+    schema: Order.extend(sale.shape),
+    reduce: (_, order) => reduce(order as AnyOrder & AnySale), // the schema has added the lines
+  });
+  const sale = { lines: [{ cents: 100, discount: 10 }] };
+  return deploy([release(Sale, before), release(DiscountedSale, after)], { extra: sale });
+}
+
+test.for<[string, SaleReducer, SaleReducer]>([
+  ["a total", gross, net],
+  [
+    "a total beside the whole event",
+    (sale) => ({ sale, total: gross(sale) }),
+    (sale) => ({ sale, total: net(sale) }),
+  ],
+  [
+    "a counter that only some entries have",
+    (sale) => ({ total: gross(sale) }),
+    (sale) => ({ total: gross(sale), discount: discounts(sale) || undefined }),
+  ],
+])(
+  "a release that uses a field which its schema used to strip is refused: %s",
+  async ([, before, after]) => {
+    expect(await deployDiscounts(before, after)).toBe("INVALID_CONFIG");
+  },
+);
+
+test.for<[string, SaleReducer]>([
+  ["a total beside the whole event", (sale) => ({ sale, total: gross(sale) })],
+  ["the event as text", (sale) => JSON.stringify(sale)],
+])("an unchanged view goes on when its schema stops stripping a field: %s", async ([, reduce]) => {
+  expect(await deployDiscounts(reduce, reduce)).toBe(10);
 });
 
 test("a release may rely on a new field that the stored events lack, if its results are the same", {

@@ -5,7 +5,7 @@
  */
 
 import { isMosaikError } from "@mosaik/primitives";
-import { isNearlyTheSame, looksTheSame } from "@mosaik/primitives/internal";
+import { isNearlyTheSame, isPlainObject, looksTheSame } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../client/client.ts";
 import { thrownMessage } from "../../client/thrown-message.ts";
 import { decodeKey } from "../../engine/encoding/key-format.ts";
@@ -94,30 +94,53 @@ export async function findLastingDifference(
 }
 
 /**
- * Finds an event for which a view gives other keys or values than its sample has, both as the event is read now and as the
- * sample has stored it. If the stored event still gives its result, only the schema has changed, for example by a new field.
+ * Finds an event for which a view gives other keys or values than its sample has, because its functions have changed.
  *
- * The check therefore misses a schema that converts a field in another way, and code that acts only if a new field is
- * present. A sample without a stored event is checked only with the event as it is read now, and of large entries
- * only the keys are compared. Fractions that differ by less than one part in 10¹² are equal, because versions of Node
- * round `Math.pow` differently. A checkpoint loads unchecked if it has no samples, or the log no longer has their
- * events.
+ * A schema that gains a field also changes the results of unchanged functions, if they keep whole events. Those still give
+ * the sample's result for the event as it was stored, and cannot know the name of the new field. So the functions have
+ * changed if the stored event gives another result, or if renaming the new fields brings the sample's result back.
+ *
+ * The check therefore misses a schema that converts a field in another way. A sample without a stored event is checked
+ * only with the event as it is read now, and of large entries only the keys are compared. Fractions that differ by less
+ * than one part in 10¹² are equal, because versions of Node round `Math.pow` differently. A checkpoint loads unchecked if
+ * it has no samples, or the log no longer has their events.
  */
 export function findOtherResult<Value>(
   view: VersionedView<Value>,
   format: EntryFormat<Value>,
   sampled: readonly SampledEvent[],
 ): SampleDifference | undefined {
-  const find = (...pair: SampledEvent) =>
-    findDifference([pair], (sample, event) => compareResults(view, format, sample, event));
   const codec = sampleCodecOf(view.from);
   for (const [sample, event] of sampled) {
-    const difference = find(sample, event);
+    const differenceFor = (value: unknown, fields: ComparedFields) =>
+      findDifference([[sample, { ...event, value }]], (...pair) =>
+        compareResults(view, format, fields, ...pair),
+      );
+    const difference = differenceFor(event.value, "all");
     if (difference === undefined) continue;
     const stored = codec && sample.event && decodeValue(codec, sample.event);
-    if (!stored?.ok || find(sample, { ...event, value: stored.value })) return difference;
+    if (!stored?.ok || differenceFor(stored.value, "all")) return difference;
+    const renamed = renameNewFields(event.value, stored.value);
+    if (!differenceFor(renamed, "all")) return difference;
+    // An entry that keeps the whole event beside a total has the new fields under either name.
+    if (differenceFor(event.value, "shared") && !differenceFor(renamed, "shared"))
+      return difference;
   }
   return undefined;
+}
+
+/** Copies a value, and gives the fields that its stored form lacks names that no code of an application uses. */
+function renameNewFields(value: unknown, stored: unknown): unknown {
+  if (Array.isArray(value) && Array.isArray(stored))
+    return value.map((item, at) => renameNewFields(item, stored[at]));
+  if (!isPlainObject(value) || !isPlainObject(stored)) return value;
+  return Object.fromEntries(
+    Object.entries(value).map(([name, field]) =>
+      Object.hasOwn(stored, name)
+        ? [name, renameNewFields(field, stored[name])]
+        : [`${name} (new)`, field],
+    ),
+  );
 }
 
 /**
@@ -134,6 +157,9 @@ export function findOtherKeys(
 }
 
 type Disagreement = Omit<SampleDifference, "offset"> | undefined;
+
+/** Whether all fields of two results are compared, or only those that both have. */
+type ComparedFields = "all" | "shared";
 
 function findDifference(
   sampled: readonly SampledEvent[],
@@ -157,6 +183,7 @@ function findDifference(
 function compareResults<Value>(
   view: AnyViewDefinition<Value>,
   format: EntryFormat<Value>,
+  fields: ComparedFields,
   ...[sample, event]: SampledEvent
 ): Disagreement {
   if (!sample.hasValues) return compareKeySets(view, sample, event);
@@ -174,7 +201,7 @@ function compareResults<Value>(
   const results = new Map(entries.stored());
   for (const key of keys) {
     const [before, now] = [stored.get(key), results.get(key)];
-    if (isNearlyTheSame(before, now)) continue;
+    if (isNearlyTheSame(before, now, fields)) continue;
     const text = `gave the entry ${quote(key)} ${describe(before)}, and now gives it ${describe(now)}`;
     return { text, data: { key, stored: before, computed: now } };
   }
