@@ -22,10 +22,12 @@ export class ReadQueue {
   readonly #witnesses: Witnesses;
   #waiting: PendingRequest[] = [];
   /**
-   * The reads that the data node has not answered. A read that has failed meanwhile still occupies
-   * its place in the window.
+   * The reads that the data node has not answered. A read that has ended meanwhile, or has got
+   * a new id, still occupies its place in the window.
    */
   readonly #sent = new Map<number, PendingRead | undefined>();
+  /** The new ids of the reads that were sent again because a witness is late, by their first ids. `#sent` has both. */
+  readonly #hedges = new Map<number, number>();
   #lastId = 0;
   #pending = 0;
   #failures = 0;
@@ -36,10 +38,8 @@ export class ReadQueue {
     this.#host = host;
     this.#witnesses = new Witnesses(host.clock, dataNodes, {
       confirmed: (answers) => this.answered(answers),
-      unconfirmed: (ids) => {
-        this.#takeBack(ids);
-        this.resume();
-      },
+      late: (ids) => this.#hedge(ids),
+      unconfirmed: (ids) => this.#sendAgain(ids),
     });
     this.#sending = new OncePerTurn(host.clock, () => this.#send());
   }
@@ -123,7 +123,7 @@ export class ReadQueue {
     for (const answer of answers) {
       if (this.#witnesses.holds(answer)) continue;
       const [id, outcome] = answer;
-      const read = this.#sent.get(id);
+      const read = this.#sent.get(id) ?? this.#takeFromHedge(id);
       this.#sent.delete(id);
       if (read === undefined) continue;
       this.#finish(read);
@@ -189,9 +189,44 @@ export class ReadQueue {
     this.#budget.give(read);
   }
 
+  /** Sends reads a second time, without witnesses. They get new ids, because only those answers need no confirmation. */
+  #hedge(ids: readonly number[]): void {
+    const link = this.#host.link();
+    if (link === undefined || this.#sent.size + ids.length > readsInFlightMax)
+      return this.#sendAgain(ids);
+    const numbered: Numbered[] = [];
+    for (const id of ids) {
+      const read = this.#sent.get(id);
+      if (read === undefined) continue;
+      this.#sent.set(id, undefined);
+      this.#sent.set(++this.#lastId, read);
+      this.#hedges.set(id, this.#lastId);
+      numbered.push([this.#lastId, read.bytes]);
+    }
+    for (const reads of inMessages(numbered)) link.send({ kind: "read", reads });
+  }
+
+  /** Takes the read that had this id before it was hedged, unless it has ended or was taken back since. */
+  #takeFromHedge(id: number): PendingRead | undefined {
+    const newId = this.#hedges.get(id);
+    if (newId === undefined) return undefined;
+    this.#hedges.delete(id);
+    const read = this.#sent.get(newId);
+    if (read !== undefined) this.#sent.set(newId, undefined);
+    return read;
+  }
+
+  #sendAgain(ids: readonly number[]): void {
+    this.#takeBack(ids);
+    this.resume();
+  }
+
   #takeBack(ids: readonly number[]): void {
     const reads = ids.flatMap((id) => this.#sent.get(id) ?? []);
-    for (const id of ids) this.#sent.delete(id);
+    for (const id of ids) {
+      this.#sent.delete(id);
+      this.#hedges.delete(id);
+    }
     this.#waiting = [...reads.filter(({ isEarly }) => !isEarly), ...this.#waiting];
     for (const read of reads.filter(({ isEarly }) => isEarly)) {
       this.#finish(read);

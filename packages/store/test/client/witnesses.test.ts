@@ -5,7 +5,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
 import { connectionDefaults } from "../../../transport/src/config.ts";
 import { DataNodeConnection } from "../../src/client/connection.ts";
-import { witnessPeriodMs, witnessSendsMin } from "../../src/config.ts";
+import { readsInFlightMax, witnessPeriodMs, witnessSendsMin } from "../../src/config.ts";
 import type { KeyspaceLink } from "../../src/engine/wire.ts";
 import { defineMap } from "../../src/index.ts";
 import { type Client, type Cluster, inCluster, leaderOf, type Server } from "../cluster.ts";
@@ -141,10 +141,77 @@ test(
     if (silent === undefined) throw new Error("the client has no witness");
     cluster.memory.stall(client.peer, silent);
     const [first, ...later] = await readFor(witnessPeriodMs + 500);
-    expect(first).toBeGreaterThan(20);
-    expect(first).toBeLessThanOrEqual(110);
+    expect(first).toBe(41);
     expect(Math.max(...later)).toBe(20);
     expect(await msOf()).toBe(10);
+  }),
+);
+
+/** Reads every 7 ms for two periods, while a data node stands still for a part of every 200 ms. Returns the sorted times. */
+async function readWhileStuttering(
+  cluster: Cluster,
+  server: Server,
+  pauseMs: number,
+  msOf: () => Promise<number>,
+): Promise<number[]> {
+  const reads: Promise<number>[] = [];
+  for (let atMs = 0; atMs < 2 * witnessPeriodMs; atMs++) {
+    if (atMs % 200 === 0) cluster.pause(server);
+    if (atMs % 200 === pauseMs) cluster.resume(server);
+    if (atMs % 7 === 0) reads.push(msOf());
+    await cluster.sleep(1);
+  }
+  return (await Promise.all(reads)).sort((one, other) => one - other);
+}
+
+test.for([
+  { voters: 3, pauseMs: 25, isKept: true },
+  { voters: 5, pauseMs: 50, isKept: true },
+  { voters: 3, pauseMs: 100, isKept: false },
+])(
+  "with $voters voters, no read waits for a witness that stands still for $pauseMs ms in every 200",
+  ({ voters, pauseMs, isKept }) =>
+    inCluster(
+      async (cluster) => {
+        const { followers, msOf, readFor, witnesses } = await start(cluster, voters);
+        await readFor(200);
+        const witness = followers.find(({ peer }) => witnesses().includes(peer));
+        if (witness === undefined) throw new Error("the client has no witness");
+        const times = await readWhileStuttering(cluster, witness, pauseMs, msOf);
+        // The leader's own round waits once for the voter that was quickest before, and then prefers another.
+        expect(times.slice(-2)).toEqual([5, 10]);
+        expect(times[Math.floor(times.length / 2)]).toBe(1);
+        expect(witnesses().includes(witness.peer)).toBe(isKept);
+      },
+      { latencyMs: [0.5, 0.5] },
+    ),
+);
+
+test(
+  "a hedged read takes the answer of a late witness, if that comes first",
+  inFiveMs(async (cluster) => {
+    const { followers, msOf, readFor, witnesses } = await start(cluster);
+    await readFor(500);
+    const witness = followers.find(({ peer }) => witnesses().includes(peer));
+    if (witness === undefined) throw new Error("the client has no witness");
+    cluster.pause(witness);
+    const reading = msOf();
+    await cluster.sleep(25);
+    cluster.resume(witness);
+    expect(await reading).toBe(35);
+    expect(new Set(await readFor(100))).toEqual(new Set([10]));
+  }),
+);
+
+test(
+  "reads that leave no room for a hedge do not wait for a silent witness either",
+  inFiveMs(async (cluster) => {
+    const { client, counts, msOf, readFor, witnesses } = await start(cluster);
+    await readFor(500);
+    for (const silent of witnesses()) cluster.memory.stall(client.peer, silent);
+    const readAll = () =>
+      Promise.all(Array.from({ length: readsInFlightMax }, () => counts.get("a")));
+    expect(await msOf(readAll)).toBeLessThan(100);
   }),
 );
 

@@ -10,6 +10,19 @@ export const readBugs: readonly PlantedBug[] = [
     seed: 3,
   },
   {
+    name: "unwitnessed-hedge",
+    bug: "a client that hedges its reads takes the leader's first answers for those of the hedge",
+    patches: [
+      {
+        from: "this.#listener.late(readIdsOf(this.#questions));",
+        to: `this.#waiting = { state: "untimed" };
+          this.#listener.confirmed(this.#questions.splice(0).flatMap(({ held }) => held));`,
+      },
+    ],
+    violation: /a stale read/,
+    seed: 3,
+  },
+  {
     name: "early-witness",
     bug: "a read shares a question to the witnesses that was sent before the read began",
     patches: [
