@@ -44,6 +44,8 @@ export interface NodeInit {
   readonly discoversAfterMs?: number;
   /** What its peers may do. Default: everything. */
   readonly grants?: ComposeNodeOptions<ServiceFactories>["grants"];
+  /** How many connections it admits. */
+  readonly maxConnections?: number;
   readonly meter?: Meter;
   readonly tracer?: Tracer;
   readonly log?: Logger;
@@ -104,6 +106,7 @@ export class SimulatedNetwork {
       isListening = true,
       discoversAfterMs,
       grants,
+      maxConnections,
       meter,
       tracer,
       log,
@@ -126,7 +129,10 @@ export class SimulatedNetwork {
       seeds,
       secretKey: secretKey ?? random.bytes(32),
       transport,
-      tuning: { system: { clock, random, ed25519: cachingEd25519 } },
+      tuning: {
+        system: { clock, random, ed25519: cachingEd25519 },
+        ...(maxConnections !== undefined && { connections: { maxConnections } }),
+      },
       services,
       telemetry: () => ({ meter, tracer }),
       ...(grants && { grants }),

@@ -206,6 +206,8 @@ export interface MigratableLink {
   readonly traffic: LinkTraffic;
   /** True if its listener may want to keep it when the connection times out. */
   readonly mayOutlast: boolean;
+  /** True if its listener says that the peer can do without it. */
+  readonly isExpendable: boolean;
   /** Tells the listener that the connection is retired, and ends the link as lost unless the listener keeps it. */
   retire(silentMs: number): void;
   close(reason?: CommonReason): void;

@@ -219,6 +219,11 @@ export interface LinkListener<Value> {
    * listener can free it with `freeBytes`. The messages must be objects.
    */
   readonly freesBytes?: boolean;
+  /**
+   * @internal True while the peer can do without this link. A node at its limit of connections closes a connection that
+   * has only such links, instead of refusing another peer. Default: false.
+   */
+  isExpendable?(): boolean;
   /** Called for each message that arrives. */
   message(value: Value): void;
   /**

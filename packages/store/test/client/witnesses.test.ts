@@ -6,7 +6,7 @@ import { z } from "zod";
 import { connectionDefaults } from "../../../transport/src/config.ts";
 import { DataNodeConnection } from "../../src/client/connection.ts";
 import { readsInFlightMax, witnessPeriodMs, witnessSendsMin } from "../../src/config.ts";
-import type { KeyspaceLink } from "../../src/engine/wire.ts";
+import { type KeyspaceLink, keyspaceProtocol } from "../../src/engine/wire.ts";
 import { defineMap } from "../../src/index.ts";
 import { type Client, type Cluster, inCluster, leaderOf, type Server } from "../cluster.ts";
 
@@ -212,6 +212,39 @@ test(
     const readAll = () =>
       Promise.all(Array.from({ length: readsInFlightMax }, () => counts.get("a")));
     expect(await msOf(readAll)).toBeLessThan(100);
+  }),
+);
+
+test(
+  "a data node at its limit of connections gives up being a witness, and refuses no client",
+  inFiveMs(async (cluster) => {
+    const maxConnections = 12;
+    const leader = await cluster.dataNode();
+    const followers = [
+      await cluster.dataNode({}, { maxConnections }),
+      await cluster.dataNode({}, { maxConnections }),
+    ];
+    await cluster.sleep(20_000);
+    await leaderOf([leader, ...followers]).dataNode.group.transferLeadership(leader.peer);
+    const newcomers = [await cluster.manual(), await cluster.manual()];
+    const readers: Client[] = [];
+    while (readers.length < 2 * maxConnections)
+      readers.push(await cluster.client({ seeds: leader.addresses }));
+    const maps = await Promise.all(readers.map((reader) => reader.open(Counts)));
+    await maps[0]?.set("a", 1);
+    // The readers begin one after another, and so find both followers with less and less room.
+    for (let tick = 0; tick < 4 * maps.length + 20; tick++) {
+      const active = maps.slice(0, 1 + Math.floor(tick / 4));
+      const values = await Promise.all(active.map((counts) => counts.get("a")));
+      expect(new Set(values)).toEqual(new Set([1]));
+      await cluster.sleep(300);
+    }
+    for (const { peer, connections, status } of followers) {
+      expect(connections.value.size).toBe(maxConnections);
+      expect(status.value.problems).toEqual([]);
+      for (const { context } of newcomers) await context.open(keyspaceProtocol("default"), peer);
+    }
+    expect(await Promise.all(maps.map((counts) => counts.get("a")))).toEqual(maps.map(() => 1));
   }),
 );
 

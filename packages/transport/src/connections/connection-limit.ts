@@ -33,14 +33,13 @@ export class ConnectionLimit {
   }
 
   /**
-   * True if another peer can be admitted. A full node closes the connection that has been without
-   * links for longest. When a large network starts, all its nodes dial the same few seeds, but need
-   * them only for a moment.
+   * True if another peer can be admitted. A full node closes a spare connection for it. When a large network starts,
+   * all its nodes dial the same few seeds, but need them only for a moment.
    */
   makeRoom(isTool: boolean): boolean {
     if (isTool && this.#tools().length < toolConnectionsMax) return true;
     if (!this.#isReached()) return true;
-    const spare = this.#longestUnused();
+    const spare = this.#findSpare();
     void spare?.close("idle");
     return spare !== undefined;
   }
@@ -62,7 +61,7 @@ export class ConnectionLimit {
 
   #review(): void {
     this.#timer = undefined;
-    if (this.#isReached() && this.#longestUnused() === undefined) {
+    if (this.#isReached() && this.#findSpare() === undefined) {
       const message = `this node has reached its limit of ${this.#max} connections and all are in use, so it refuses further peers: raise \`tuning.connections.maxConnections\`, or run fewer processes that use it`;
       this.#problems.set(ConnectionsExhausted, {}, message);
     } else this.#problems.clear(ConnectionsExhausted);
@@ -74,9 +73,13 @@ export class ConnectionLimit {
     return length >= this.#max && this.#counted().length >= this.#max;
   }
 
-  #longestUnused(): ManagedConnection | undefined {
-    const unused = this.#counted().filter(({ unusedMs }) => unusedMs >= spareMs);
-    return unused.sort((a, b) => b.unusedMs - a.unusedMs)[0];
+  /** The connection that has been without links for longest, or else one that its peer can do without. */
+  #findSpare(): ManagedConnection | undefined {
+    const counted = this.#counted();
+    const unused = counted.filter(({ unusedMs }) => unusedMs >= spareMs);
+    const [longestUnused] = unused.sort((a, b) => b.unusedMs - a.unusedMs);
+    // The newest gives way. Otherwise each peer that came back would displace the next, until all had to dial again.
+    return longestUnused ?? counted.findLast(({ isExpendable }) => isExpendable);
   }
 
   /** The connections that count towards the limit. */

@@ -183,6 +183,12 @@ export class ManagedConnection implements LinkOwner {
     return this.#environment.clock.monotonic() - this.#emptySince;
   }
 
+  /** True if it is in use, but only by links that the peer can do without. */
+  get isExpendable(): boolean {
+    if (this.#links.size === 0 || this.#opening.size > 0 || this.connection.inUse) return false;
+    return [...this.#links].every((link) => link.isExpendable);
+  }
+
   /** The state of the connection, for services and diagnostics. */
   get info(): ConnectionInfo {
     const { peer, direction, address, isFromHere = false } = this.connection;
