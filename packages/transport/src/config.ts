@@ -161,6 +161,12 @@ export const linkBacklogBytesMax = 16 * 1024 * 1024;
 export const nodeCloseMsDefault = 25_000;
 
 /**
+ * How long a stop signal that was left to another listener may be the cause of errors, in milliseconds. Supervisors kill
+ * a process sooner: systemd, the most patient of the usual ones, waits for 90 seconds.
+ */
+export const leftSignalMs = 120_000;
+
+/**
  * When each step of `node.close()` must have ended, as a share of `timeoutMs`. A step that hangs
  * still leaves time for the later steps, and a step that ends early passes its time on.
  */

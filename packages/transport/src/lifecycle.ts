@@ -9,7 +9,7 @@ import {
   type OptionNames,
   waitAtMost,
 } from "@mosaik/primitives/internal";
-import { closeShares, closeStorageMs, nodeCloseMsDefault } from "./config.ts";
+import { closeShares, closeStorageMs, leftSignalMs, nodeCloseMsDefault } from "./config.ts";
 
 /** Options of `node.close()`. */
 export interface CloseOptions {
@@ -48,6 +48,20 @@ export interface Lifecycle {
    * @internal
    */
   readonly isStopping: boolean;
+  /**
+   * True if the process has been told to stop. If that signal was left to another listener, the node may never close,
+   * so this lasts only for two minutes, and does not imply {@link isStopping}.
+   *
+   * @internal
+   */
+  readonly isSignalled: boolean;
+  /**
+   * Registers a listener for the call of `node.close()` that begins the shutdown. It runs inside that call, so it can
+   * tell who has made it.
+   *
+   * @internal
+   */
+  onCloseCall(listener: () => void): Disposable;
   /**
    * Resolves once the process has handled the signals that it has received so far. Await it between an error and
    * {@link isStopping}, because the end of a child process can be seen before the signal that has caused it.
@@ -137,8 +151,11 @@ export class NodeLifecycle implements Lifecycle {
   readonly #log: Logger;
   readonly #hooks = new Set<{ readonly run: CloseHook; readonly name: string | undefined }>();
   readonly #work = new Set<Work>();
+  readonly #closeCallListeners = new Set<() => void>();
   #deadline: { readonly startMs: number; readonly timeoutMs: number } | undefined;
   #isShutdownAnnounced = false;
+  /** When a stop signal was left to another listener, on the monotonic clock. */
+  #signalLeftMs = Number.NEGATIVE_INFINITY;
   #isFinishing = false;
   /** Resolves when the hooks and the work of a terminating node have ended. */
   #finished: Promise<void> | undefined;
@@ -193,6 +210,25 @@ export class NodeLifecycle implements Lifecycle {
   /** Notes that the process has been told to stop, although it may not be this node's turn yet. */
   announceShutdown(): void {
     this.#isShutdownAnnounced = true;
+  }
+
+  get isSignalled(): boolean {
+    return this.#isShutdownAnnounced || this.#clock.monotonic() - this.#signalLeftMs < leftSignalMs;
+  }
+
+  /** Notes that the process has been told to stop, and that another listener has taken charge of that. */
+  noteLeftSignal(): void {
+    this.#signalLeftMs = this.#clock.monotonic();
+  }
+
+  onCloseCall(listener: () => void): Disposable {
+    this.#closeCallListeners.add(listener);
+    return { [Symbol.dispose]: () => void this.#closeCallListeners.delete(listener) };
+  }
+
+  /** Notes that the running code calls `node.close()`. */
+  noteCloseCall(): void {
+    if (!this.isClosing) for (const listener of this.#closeCallListeners) listener();
   }
 
   afterPendingSignals(): Promise<void> {

@@ -753,6 +753,7 @@ async function startNode<const M extends ServiceFactories>(
     // The node waits for its handlers, so a handler cannot wait for the node.
     const mustWait = !lifecycle.isCalledByWork;
     if (!closing.signal.aborted) {
+      lifecycle.noteCloseCall();
       detached(() => {
         interrupt(closing, new MosaikError("CLOSED", "the node was closed"));
         closed.resolve(lifecycle.close(timeoutMs, () => cleanup.close()));

@@ -39,6 +39,11 @@ export class NodeTermination {
     this.#init.lifecycle.announceShutdown();
   }
 
+  /** Tells the node that a stop signal was left to another listener. See `Lifecycle.isSignalled`. */
+  noteLeftSignal(): void {
+    this.#init.lifecycle.noteLeftSignal();
+  }
+
   /** Runs all stages up to `last` that have not run yet. The `timeoutMs` of the first call applies. It never rejects. */
   async advance(last: TerminationStage, timeoutMs: number): Promise<void> {
     for (const stage of terminationStages(last)) {

@@ -101,8 +101,13 @@ function onSignal(signal: NodeJS.Signals): void {
   const others = listeners.filter((other) => other !== registry().closer);
   const isOurs = others.length === 0 || others.length === exitHookCount();
   registry().sigterm = isOurs ? "terminating" : "left-to-the-program";
-  if (!isOurs) warnOfOpenNodesAtEnd(signal);
+  if (!isOurs) leaveToOthers(signal);
   else if (others.length === listeners.length) void terminateProcess(signal);
+}
+
+function leaveToOthers(signal: NodeJS.Signals): void {
+  for (const { termination } of registry().defaultNodes) termination.noteLeftSignal();
+  warnOfOpenNodesAtEnd(signal);
 }
 
 /** A listener of `prependOnceListener()` would otherwise be gone by the time that we look for it. */

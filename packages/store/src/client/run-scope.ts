@@ -18,6 +18,8 @@ export class RunScope {
   readonly owned: OwnedWork | undefined;
   /** The call of the handler, as that leadership knows it. */
   handlerScope: LeaderScope | undefined;
+  /** True if the handler has begun the shutdown of its own node. */
+  hasClosedNode = false;
   #locks: string[] | undefined;
 
   constructor(owned: OwnedWork | undefined) {

@@ -22,6 +22,13 @@ export const WorkerFull = defineProblem<{ queue: string }>("worker.full", {
   queue: ({ queue }) => queue,
 });
 
+export const WorkerStopped = defineProblem<{ queue: string }>("worker.stopped", {
+  severity: "warning",
+  title: ({ queue }) => `The ${describeQueue(queue)} has a worker that stopped after SIGTERM`,
+  remedy: "restart its process, and pass closeOnSignals: true so that SIGTERM ends it",
+  queue: ({ queue }) => queue,
+});
+
 export const ThreadFailed = defineProblem<{ queue: string }>("thread.failed", {
   severity: "warning",
   title: ({ queue }) => `The ${describeQueue(queue)} has a worker that takes no jobs`,

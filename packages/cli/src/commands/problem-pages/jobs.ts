@@ -58,6 +58,12 @@ export const jobPages: ProblemPages = {
       "The worker keeps a handler in memory if it holds a lock while one of its steps waits for a retry, and it has reached its limit of 1,000 such handlers. Fix what those steps call, or start more workers.",
     ],
   },
+  "worker.stopped": {
+    text: [
+      "The process got SIGTERM, but another listener took that signal and has not closed the node. Three jobs in a row then threw, so the worker takes no more. Those jobs have lost no attempt. Playwright does this: it closes its browser, and leaves the process running.",
+      "Restart the process. Then pass `closeOnSignals: true`, or await `node.close()` in a listener of your own. With `handleSIGTERM: false`, Playwright keeps its browser open for the running jobs.",
+    ],
+  },
   "thread.failed": {
     text: ["The worker's thread cannot load the handler. Read the error in the log of the node."],
   },

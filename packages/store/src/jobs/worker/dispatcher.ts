@@ -19,6 +19,7 @@ import { Prefetch } from "./prefetch.ts";
 import type { Registration, RegistrationListener } from "./registration.ts";
 import { RetainedRuns } from "./retained-runs.ts";
 import { type JobRunListener, type Parking, Run, type SuspensionReport } from "./run.ts";
+import { ShutdownErrors } from "./shutdown-errors.ts";
 import { SlotQueue, type SlotWaitEnd } from "./slot-queue.ts";
 import { StallWatch } from "./stall-watch.ts";
 import type { StartDeadline } from "./start-deadline.ts";
@@ -36,7 +37,8 @@ interface DispatcherHost {
   readonly startDeadline: StartDeadline;
   /** False once the worker has begun to close, or has stopped taking jobs. */
   isWorking(): boolean;
-  stopTakingJobs(): void;
+  /** A shutdown appears to have broken the worker, which has to stop taking jobs. */
+  brokenByShutdown(): void;
   isClosed(): boolean;
   isCurrent(registrationId: number): boolean;
   emit(event: WorkerEvent): void;
@@ -78,6 +80,7 @@ export class Dispatcher<Value> {
   readonly #pace = new Pace();
   readonly #stallWatch: StallWatch;
   readonly #circuit: WorkerCircuit;
+  readonly #shutdownErrors: ShutdownErrors;
   /** Whether the start of the latest event had to be confirmed. Another worker can change that rule at any time. */
   #wasAskedToConfirm = false;
   /** The token of the latest assignment that has asked for a receipt. */
@@ -85,7 +88,7 @@ export class Dispatcher<Value> {
 
   constructor(init: WorkerInit<Value> & RunInit<Value>, host: DispatcherHost) {
     const { client, queue, findBlocking = findBlockingJob } = init;
-    const { clock } = client.context;
+    const { clock, lifecycle } = client.context;
     // A closing worker needs no slot to give a job back.
     const isReady = (): boolean => !host.isWorking() || this.#hasFreeSlot;
     this.#init = init;
@@ -101,8 +104,10 @@ export class Dispatcher<Value> {
     this.#stallWatch = new StallWatch(client, queue, this.#held, findBlocking, () =>
       host.changed(),
     );
+    this.#shutdownErrors = new ShutdownErrors(lifecycle, () => host.brokenByShutdown());
     this.#circuit = new WorkerCircuit(client.context, queue.name, {
       opened: () => this.#prefetch?.flush(),
+      succeeded: () => this.#shutdownErrors.succeeded(),
       changed: () => host.changed(),
     });
   }
@@ -263,13 +268,21 @@ export class Dispatcher<Value> {
   #awaitPrerequisites(arrival: Arrival<Value>): void {
     const { token, leaseMs, settings } = arrival.assignment;
     this.#wasAskedToConfirm = this.#prefetch !== undefined && mustConfirmStart(settings);
-    const proceed = (): void => this.#confirmStart(arrival);
+    const proceed = (): void => this.#checkShutdown(arrival);
     const enqueue = (): void =>
       this.#prefetch && !this.#circuit.isOpen ? this.#prefetch.add(proceed) : proceed();
     const followsInBatch = (settings?.event?.batch ?? token) < token;
     if (followsInBatch) this.#keyBatches.add(token, enqueue);
     else if (leaseMs <= this.#init.leaseMs) enqueue();
     else void this.#held.get(token)?.registration.lease.extend(token, leaseMs).then(enqueue);
+  }
+
+  /** A job that keeps throwing in a shutdown is postponed without a run, until another worker gets it. */
+  #checkShutdown(arrival: Arrival<Value>): void {
+    const { id, token } = arrival.assignment;
+    const refusal = this.#host.isWorking() ? this.#shutdownErrors.refusalOf(id) : undefined;
+    if (refusal === undefined) this.#confirmStart(arrival);
+    else this.#giveBack(token, { kind: "postponed", id, token, ...refusal });
   }
 
   /** With `interrupted: "fail"`, the queue has to store the start before the handler is called. */
@@ -368,6 +381,7 @@ export class Dispatcher<Value> {
     return {
       worker: host.worker,
       circuit: this.#circuit,
+      shutdownErrors: this.#shutdownErrors,
       mayPark: (reason) => mayKeepRuns() && (reason !== "wait" || this.#parked.hasRoomForWait),
       retain: (token, run, dueInMs, graceMs) => {
         if (mayKeepRuns()) this.#retained.add(token, run, dueInMs, graceMs);
@@ -384,7 +398,6 @@ export class Dispatcher<Value> {
         host.changed();
       },
       emit: (event) => host.emit(event),
-      threwInShutdown: () => host.stopTakingJobs(),
       outlived: (token, id) => {
         if (this.#handlers.has(token)) host.stuck.add({ registrationId, token, id });
       },
@@ -413,13 +426,14 @@ export class Dispatcher<Value> {
     return run;
   }
 
-  #giveBack(token: number): void {
+  /** Releases a job that has not started. Without a report of its own, the job can be assigned again at once. */
+  #giveBack(token: number, report?: Report): void {
     const held = this.#held.get(token);
     if (held === undefined) return;
     held.waitingRun?.abort(
       new MosaikError("CLOSED", "the job was given back, and another run will continue it"),
     );
-    this.#report({ kind: "returned", id: held.key, token, startBy: held.startBy });
+    this.#report(report ?? { kind: "returned", id: held.key, token, startBy: held.startBy });
   }
 
   /** Queues a report about a job, if the worker still holds it. Every report except progress releases the job. */

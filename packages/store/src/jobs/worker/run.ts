@@ -43,6 +43,7 @@ import { formatLine, RunLog } from "./run-log.ts";
 import { RunProgress } from "./run-progress.ts";
 import { RunWorkflow } from "./run-workflow.ts";
 import { lateWrite, RunWrites, unlessAborted } from "./run-writes.ts";
+import { afterThrow, type ShutdownErrors } from "./shutdown-errors.ts";
 import { isTimeLimitError, timeLimitError } from "./time-limit.ts";
 import type { JobRun, WorkerEvent } from "./worker-api.ts";
 import type { WorkerCircuit } from "./worker-circuit.ts";
@@ -53,9 +54,6 @@ const handedOver = new MosaikError(
   "CLOSED",
   "the job was handed over, and another run will continue it",
 );
-
-/** Other workers may be closing too, and still take jobs during `beforeClose()`, so the job must not come back at once. */
-const afterShutdown: Postponement = { delayMs: 1_000, pausesQueue: false };
 
 /** The phases of a run. They are drawn in docs/images/run-states.svg. */
 type Phase =
@@ -86,8 +84,9 @@ export interface JobRunListener<Value> {
   readonly worker: object;
   readonly circuit: Pick<
     WorkerCircuit,
-    "succeeded" | "passed" | "failed" | "isFailing" | "untilVerdict"
+    "succeeded" | "passed" | "failed" | "excused" | "isFailing" | "untilVerdict"
   >;
+  readonly shutdownErrors: Pick<ShutdownErrors, "excuses" | "count">;
   mayPark(reason: ParkReason): boolean;
   /** Retains a run until `graceMs` after the end of its short sleep, if the worker can. */
   retain(token: number, run: Run<Value>, dueInMs: number, graceMs: number): void;
@@ -100,8 +99,6 @@ export interface JobRunListener<Value> {
   /** The log has lines, which have to be sent no later than the next report of the run. */
   logged(log: RunLog): void;
   emit(event: WorkerEvent): void;
-  /** The handler or a step has thrown while the node is stopping, and further jobs might fare no better. */
-  threwInShutdown(): void;
   /** The run has ended, although its handler has not returned. */
   outlived(token: number, id: string): void;
   /** A step has timed out, and `returned` resolves when its function has ended. The run goes on meanwhile. */
@@ -294,7 +291,7 @@ export class Run<Value> {
     void this.#workflow?.stepLog.refresh();
   }
 
-  /** Tells the run that its worker is closing. A workflow is then handed over at the next boundary between its steps. */
+  /** Tells the run that its job has to leave this worker. A workflow is then handed over at the next boundary between its steps. */
   leave(): void {
     this.#isLeaving = true;
     this.#workflow?.stepLog.leave();
@@ -540,7 +537,7 @@ export class Run<Value> {
       fail: (error) => this.#failAndAbort(error, "final"),
       failWithoutCompensation: (error) => this.#failAndAbort(error, "final-without-compensation"),
       decline: (reason) => this.#decline(reason),
-      postponementFor: (thrown) => this.#decidePostponement(thrown),
+      postponementFor: (thrown, step) => this.#decidePostponement(thrown, step),
       attemptSucceeded: (step) => circuit.passed(step),
       attemptFailed: (step, isRetry, thrown) => circuit.failed(thrown, isRetry, step),
       isWorkerFailing: () => circuit.isFailing,
@@ -708,16 +705,19 @@ export class Run<Value> {
     return decideRetry(this.#retryBudget, this.#decidePostponement(thrown), random);
   }
 
-  /** Decides whether an error of the handler or of a step is free. One that a shutdown may have caused stops the worker. */
-  #decidePostponement(thrown: unknown): Postponement | undefined {
+  /** Decides whether an error of the handler or of a step is free, and counts it if a shutdown may have caused it. */
+  #decidePostponement(thrown: unknown, step?: string): Postponement | undefined {
     const { client, queue } = this.#init;
+    const { circuit, shutdownErrors } = this.#listener;
     const requested = requestedPostponement(thrown, client.at(queue).time().wallMs);
     if (requested !== undefined) return requested;
-    // A shutdown ends the handler's calls and often its child processes, which report that with any error.
-    if (!client.context.lifecycle.isStopping || isPermanent(thrown) || isTimeLimitError(thrown))
+    if (!shutdownErrors.excuses(this.#scope) || isPermanent(thrown) || isTimeLimitError(thrown))
       return undefined;
-    this.#listener.threwInShutdown();
-    return this.#failsIfInterrupted ? undefined : afterShutdown;
+    const costsAttempt = this.#failsIfInterrupted;
+    circuit.excused(step);
+    // While another step is running, a step is retried without a new assignment that the worker could refuse.
+    if (!shutdownErrors.count(this.#key, thrown, costsAttempt)) this.leave();
+    return costsAttempt ? undefined : afterThrow;
   }
 
   #logFailure(thrown: unknown, severity: Severity, retryInMs: number | undefined): void {

@@ -116,7 +116,7 @@ export interface JobRun extends JobSteps {
 /**
  * A function that runs a job and returns its result. If it throws, the attempt has failed.
  *
- * An error after the node has begun to close postpones the job instead, and the worker starts nothing more.
+ * An error during a shutdown postpones the job instead, unless the handler has itself closed the node.
  * `PermanentError`, `RetryLaterError` and `timeoutMs` keep their meaning then.
  */
 export type JobHandler<Value, Result> = (value: Value, run: JobRun) => Result | PromiseLike<Result>;

@@ -13,6 +13,8 @@ const failuresToAvoidWorker = 3;
 /** What a {@link WorkerCircuit} tells its worker. */
 interface CircuitHost {
   opened(): void;
+  /** A job or a step has shown that the worker is healthy. */
+  succeeded(): void;
   /** There may be something new to tell the queue. */
   changed(): void;
 }
@@ -126,6 +128,11 @@ export class WorkerCircuit {
     this.#awaitTrial();
   }
 
+  /** A job or step has thrown during a shutdown. That is no failure, but the next success of that step is news again. */
+  excused(step: string | undefined): void {
+    this.#workingSteps.delete(step);
+  }
+
   /** Closes the circuit. Only a success of its own ends the worker's problem. */
   reset(): void {
     if (this.#breaker.isOpen) this.#host.changed();
@@ -145,6 +152,7 @@ export class WorkerCircuit {
 
   #succeed(): void {
     this.#watch.succeed();
+    this.#host.succeeded();
     this.reset();
   }
 

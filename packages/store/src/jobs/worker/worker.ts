@@ -17,7 +17,7 @@ import { closeTimeoutMsDefault } from "../../config.ts";
 import { call } from "../../engine/operation.ts";
 import { closeInFlightMs, closeReleaseMs, closeReportsMs } from "../config.ts";
 import { queueMetrics } from "../metrics.ts";
-import { WorkerFull } from "../problems.ts";
+import { describeQueue, WorkerFull, WorkerStopped } from "../problems.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 import type { WorkerState } from "../queue/operations/records/workers.ts";
 import { registerWorker } from "../queue/operations/transitions/registering.ts";
@@ -30,6 +30,7 @@ import { PendingReports } from "./pending-reports.ts";
 import { Registration } from "./registration.ts";
 import { RegistrationHistory } from "./registration-history.ts";
 import { RequestLoop } from "./request-loop.ts";
+import { jobsToStopWorker } from "./shutdown-errors.ts";
 import { StartDeadline } from "./start-deadline.ts";
 import { StuckHandlers } from "./stuck-handlers.ts";
 import type { CloseWorkerOptions, JobWorker, WorkerEvent } from "./worker-api.ts";
@@ -121,7 +122,7 @@ export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> 
       stuck: this.#stuck,
       startDeadline: this.#startDeadline,
       isWorking: () => this.#phase === "working",
-      stopTakingJobs: () => this.#stopTakingJobs(),
+      brokenByShutdown: () => this.#stopForErrors(),
       isClosed: () => this.#phase === "closed",
       isCurrent: (registrationId) => this.#registration?.id === registrationId,
       emit: (event) => this.#events.emit(event),
@@ -173,6 +174,10 @@ export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> 
     };
     this.#closeHooks.push(
       lifecycle.addWork(finish, `queue ${queue.name}`, () => this.#isCalledByHandler()),
+      lifecycle.onCloseCall(() => {
+        const scope = currentCaller()?.scope;
+        if (scope?.worker === this) scope.hasClosedNode = true;
+      }),
       closeOnAbort(signal, this, log),
       client.usage.addWorker(queue),
     );
@@ -373,6 +378,18 @@ export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> 
       if (isOutcome(pending.report)) this.#events.emit(unconfirmedEvent(pending, cause));
   }
 
+  #stopForErrors(): void {
+    if (this.#phase !== "working") return;
+    const { client, queue } = this.#init;
+    this.#stopTakingJobs();
+    if (client.context.lifecycle.isStopping) return;
+    // Nobody may ever close this node, so the process could stay for good without taking jobs.
+    const message =
+      `a worker of the ${describeQueue(queue.name)} has stopped, because ${jobsToStopWorker} jobs in a row have thrown after ` +
+      "a SIGTERM that was left to another listener, such as Playwright's: pass closeOnSignals: true, or await node.close() in a listener of your own";
+    this.#problems.set(WorkerStopped, { queue: queue.name }, message);
+  }
+
   #stopTakingJobs(): void {
     if (this.#phase === "working") this.#phase = "draining";
     this.#dispatcher.drain();
@@ -480,6 +497,7 @@ export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> 
     meter[Symbol.dispose]();
     for (const hook of this.#closeHooks) hook[Symbol.dispose]();
     onEnd?.();
+    this.#problems.clear(WorkerStopped);
     this.#requests.close();
     this.#dispatcher.close();
     void threads?.close();

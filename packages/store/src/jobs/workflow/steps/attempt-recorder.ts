@@ -96,7 +96,7 @@ export class AttemptRecorder {
     const { client, queue, id, meter } = this.#init;
     const { log, random } = client.context;
     const { step, number, before } = attempt;
-    const later = this.#init.postponementFor(thrown);
+    const later = this.#init.postponementFor(thrown, step.name);
     const postponements = before?.postponements ?? 0;
     const backoffMs = isPermanent(thrown)
       ? undefined

@@ -28,7 +28,7 @@ export interface StepsInit {
   /** Resolves when an error that has just been thrown can be judged. See `WorkerCircuit.untilVerdict`. */
   untilVerdict(): Promise<void>;
   /** How long a step waits if what it has thrown costs no attempt. */
-  postponementFor(thrown: unknown): Postponement | undefined;
+  postponementFor(thrown: unknown, step: string): Postponement | undefined;
   attemptSucceeded(step: string): void;
   /** An attempt has thrown or timed out. A postponement or a permanent error is an answer, and is not reported here. */
   attemptFailed(step: string, isRetry: boolean, thrown: unknown): void;
