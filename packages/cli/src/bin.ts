@@ -15,10 +15,10 @@ nodeModule.enableCompileCache?.(); // It caches what is loaded from here on. Den
 
 const stop = new AbortController();
 
-/** The first signal closes everything cleanly, the second exits at once. */
+/** The first signal closes everything cleanly. The second exits at once, except for SIGTERM, which supervisors may repeat. */
 function on(signal: "SIGINT" | "SIGTERM" | "SIGHUP", exitCode: number): void {
   process.on(signal, () => {
-    if (stop.signal.aborted) process.exit(exitCode);
+    if (stop.signal.aborted && signal !== "SIGTERM") process.exit(exitCode);
     stop.abort(new Interrupted(signal, exitCode));
   });
 }

@@ -10,7 +10,7 @@ import { z } from "zod";
 
 const Prices = defineMap("prices", { schema: z.number() });
 
-test("with --leave-on-close, SIGTERM moves the only replica to another data node", async () => {
+test("with --leave-on-close, SIGTERM moves the only replica to another data node, even if it is repeated", async () => {
   const network = "leave-on-close";
   const root = await mkdtemp(join(tmpdir(), "mosaik-leave-"));
   const reaper = createProcessReaper("a data node that leaves on close");
@@ -42,7 +42,8 @@ test("with --leave-on-close, SIGTERM moves the only replica to another data node
   await prices.set("nail", 3);
   expect(successor.dataNode?.spaces.size).toBe(0);
 
-  child.kill("SIGTERM");
+  const repeating = setInterval(() => successor.dataNode?.spaces.size || child.kill("SIGTERM"), 5);
+  onTestFinished(() => clearInterval(repeating));
   expect(await once(child, "exit")).toEqual([0, null]);
   expect(successor.dataNode?.spaces.size).toBe(1);
   expect(await prices.get("nail")).toBe(3);

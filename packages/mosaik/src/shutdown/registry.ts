@@ -62,7 +62,7 @@ export function registry(): ShutdownRegistry {
 }
 
 /**
- * A signal within this many milliseconds of the first counts as a duplicate. A signal often goes to a whole process
+ * A SIGINT within this many milliseconds of the first signal counts as a duplicate. A signal often goes to a whole process
  * group, and `npm run` or `node --watch` then forward it once more.
  */
 const echoMs = 500;
@@ -72,22 +72,23 @@ const slowShutdownMs = 9_000;
 /** A shutdown that is under way. */
 interface Shutdown {
   elapsedMs(): number;
-  /** Stops listening for a second signal. */
+  /** Stops listening for further signals. */
   stopListening(): void;
 }
 
 /** Watches over a shutdown that begins now. */
 export function beginShutdown(init: {
   readonly signals: readonly NodeJS.Signals[];
-  /** Ends the process at once, because one of the signals has come again. */
-  readonly onSecondSignal: (signal: NodeJS.Signals) => void;
+  /** Ends the process at once, because somebody has pressed Ctrl-C during the shutdown. */
+  readonly onInterrupt: () => void;
   /** A killed process cannot say what has happened, so it warns beforehand. */
   readonly warnOfKill: () => void;
 }): Shutdown {
   const startMs = systemClock.monotonic();
   const elapsedMs = (): number => systemClock.monotonic() - startMs;
   const onSignal = (signal: NodeJS.Signals): void => {
-    if (elapsedMs() >= echoMs) init.onSecondSignal(signal);
+    // A repeated SIGTERM is no sign of impatience: Heroku may send several, and supervisors end with SIGKILL.
+    if (signal === "SIGINT" && elapsedMs() >= echoMs) init.onInterrupt();
   };
   for (const signal of init.signals) process.on(signal, onSignal);
   systemClock.after(slowShutdownMs, init.warnOfKill);

@@ -34,7 +34,7 @@ function onSignal(signal: NodeJS.Signals): void {
   const unprepared = all.find((node) => node.hasDefaultTimeout);
   const { elapsedMs } = beginShutdown({
     signals,
-    onSecondSignal: (second) => process.exit(second === "SIGINT" ? 130 : 143),
+    onInterrupt: () => process.exit(130),
     warnOfKill: () =>
       unprepared?.log.warn(
         "the node is still closing, and docker stop kills a process after 10 seconds: set timeoutMs of closeOnSignals to less than the time that your platform allows",

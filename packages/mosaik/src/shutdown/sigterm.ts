@@ -4,13 +4,14 @@
 //
 // A program can meet these rare cases:
 //
-// - A second SIGTERM ends the process at once, unless it comes within half a second of the first.
+// - A repeated SIGTERM changes nothing. Where SIGINT counts as SIGTERM, a second SIGINT still ends the process at once,
+//   unless it comes within half a second of the first.
 // - Process 1 of a container cannot end by the signal, and exits with 143. Under `node --watch`, the process ends at
 //   once.
 // - If the program has another listener for SIGTERM, this signal and all later ones are left to it. A warning is
 //   logged if the process then exits with a node open, but not if a signal ends it, for which Node.js has no event.
-// - The hooks of signal-exit 3 and 4, which execa uses, do not count as such a listener, and run last. Beside a
-//   listener of `process.once`, signal-exit ends the process at once.
+// - The hooks of signal-exit 3 and 4, which execa uses, do not count as such a listener, and run last. A hook that
+//   returns true gets the rest of the time limit to end the process itself.
 // - If the event loop is blocked, the shutdown begins when it is free again. Ctrl-C and SIGKILL still end the
 //   process.
 // - If another node of the process has `closeOnSignals`, both shut down within that node's `timeoutMs`, and the
@@ -33,7 +34,7 @@ import {
   type TerminationStage,
   terminationStages,
 } from "@mosaik/transport/internal";
-import { exitHookCount, runExitHooks } from "./exit-hooks.ts";
+import { exitHookCount, holdExitHooksBack, offerExitToHooks, runExitHooks } from "./exit-hooks.ts";
 import { warnOfOpenNodesAtEnd } from "./exit-warning.ts";
 import { beginShutdown, type DefaultNode, registry } from "./registry.ts";
 import { stopSignals } from "./supervisors.ts";
@@ -107,6 +108,7 @@ function onSignal(signal: NodeJS.Signals): void {
 
 function leaveToOthers(signal: NodeJS.Signals): void {
   for (const { termination } of registry().defaultNodes) termination.noteLeftSignal();
+  holdExitHooksBack(signal);
   warnOfOpenNodesAtEnd(signal);
 }
 
@@ -127,17 +129,19 @@ async function terminateProcess(signal: NodeJS.Signals): Promise<void> {
   };
   const shutdown = beginShutdown({
     signals: stopSignals(),
-    onSecondSignal: end,
+    onInterrupt: end,
     warnOfKill: () =>
       [...registry().defaultNodes][0]?.log.warn(
         "the node is still closing after SIGTERM, and docker stop kills a process after 10 seconds: set timeoutMs of closeOnSignals to less than the time that your platform allows, or pass closeOnSignals: false to end at once",
         { timeoutMs },
       ),
   });
-  // Only a node that the program is closing with a longer deadline can outlast the steps' own limits.
+  // Only an exit hook, or a node that the program is closing with a longer deadline, can outlast the steps' own limits.
   systemClock.after(timeoutMs + overtimeMs, end);
   await terminateNodes("leave", () => Math.max(0, timeoutMs - shutdown.elapsedMs()));
-  end();
+  // A hook may end the process by raising the signal again.
+  shutdown.stopListening();
+  if (!offerExitToHooks(signal)) endBy(signal);
 }
 
 function endBy(signal: NodeJS.Signals): void {

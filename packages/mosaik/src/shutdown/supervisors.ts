@@ -4,9 +4,9 @@
  */
 export function stopSignals(): readonly NodeJS.Signals[] {
   const { env } = process;
-  // A child process inherits the variables of pm2, but not its channel. The option `instance_var` renames the first.
-  const isUnderPm2 = (env["NODE_APP_INSTANCE"] ?? env["pm_id"]) !== undefined && "send" in process;
+  // pm2 signals all processes that inherit these, such as the child of `npm start`. Its `instance_var` renames the first.
+  const isUnderPm2 = (env["NODE_APP_INSTANCE"] ?? env["pm_id"]) !== undefined;
   if (!isUnderPm2 && env["FLY_MACHINE_ID"] === undefined) return ["SIGTERM"];
-  // The shell of `fly ssh console` has the variables too. Reading `process.stdin` would open that stream.
+  // A shell, such as that of `fly ssh console`, may have the variables too. Reading `process.stdin` would open that stream.
   return process.getBuiltinModule("tty").isatty(0) ? ["SIGTERM"] : ["SIGTERM", "SIGINT"];
 }

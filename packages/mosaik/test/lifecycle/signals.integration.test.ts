@@ -31,6 +31,7 @@ const program = `
     console.log("ready");
     await new Promise((resolve) => node.closing.addEventListener("abort", resolve));
     console.log("closing");
+    if (process.env.MODE === "repeated") await pause(600).then(() => process.kill(process.pid, "SIGTERM"));
     await pause(process.env.MODE === "hanging" ? 60_000 : 200);
     await results.set("request", 1);
     response.end("stored");
@@ -88,14 +89,21 @@ test.each([
   60_000,
 );
 
-test("a second signal ends the process at once", async () => {
-  const { child, printed, answer, exit } = await start("hanging");
+test("a repeated SIGTERM cuts nothing off", async () => {
+  const { child, output, answer, exit } = await start("repeated");
   child.kill("SIGTERM");
+  expect([await exit, await answer]).toEqual([[0, null], "stored"]);
+  expect(output.stdout).toMatch(/job done\nflushed\n$/);
+}, 60_000);
+
+test("a second Ctrl-C ends the process at once", async () => {
+  const { child, printed, answer, exit } = await start("hanging");
+  child.kill("SIGINT");
   await printed(/closing/);
   // The process takes the signals of the first half second for echoes, so repeat until one counts.
-  const repeating = setInterval(() => child.kill("SIGTERM"), 100);
+  const repeating = setInterval(() => child.kill("SIGINT"), 100);
   onTestFinished(() => clearInterval(repeating));
-  expect([await exit, await answer]).toEqual([[143, null], "cut off"]);
+  expect([await exit, await answer]).toEqual([[130, null], "cut off"]);
 }, 60_000);
 
 test("a failure of beforeExit is logged, and gives the exit code 1", async () => {

@@ -89,9 +89,8 @@ test.for([
     end: "SIGTERM",
   },
   {
-    title: "is not what Ctrl-C does, even in a program that has inherited the variables of pm2",
+    title: "is not what Ctrl-C does",
     source: `
-      Object.assign(process.env, { pm_id: "0", NODE_APP_INSTANCE: "0" });
       slowly(await createNode(options));
       raise("SIGINT");
       for (;;);`,
@@ -99,18 +98,33 @@ test.for([
     end: "SIGINT",
   },
   {
-    title: "ends at once the second time, unless that is an echo",
+    title: "changes nothing when it is repeated",
     source: `
       (await createNode(options)).beforeClose(async () => {
-        raise();
         await pause(600);
-        console.log("survived the echo");
         raise();
-        await pause(60_000);
+        await pause(100);
+        console.log("closed");
       });
       raise();`,
-    lines: ["survived the echo"],
+    lines: ["closed"],
     end: "SIGTERM",
+  },
+  {
+    title:
+      "is what SIGINT means below npm under pm2, where a second one ends at once unless it is an echo",
+    source: `
+      process.env.pm_id = "0";
+      (await createNode(options)).beforeClose(async () => {
+        raise("SIGINT");
+        await pause(600);
+        console.log("survived the echo");
+        raise("SIGINT");
+        await pause(60_000);
+      });
+      raise("SIGINT");`,
+    lines: ["survived the echo"],
+    end: "SIGINT",
   },
   {
     title: "is left to a listener that the program adds later, and that raises it again",
@@ -154,6 +168,48 @@ test.for([
       raise();`,
     lines: ["closed", "hook 4", "hook 3"],
     end: "SIGTERM",
+  },
+  {
+    title: "is left to a listener of process.once beside signal-exit, as execa uses it",
+    source: `
+      const node = await createNode(options);
+      process.once("SIGTERM", () => node.close().then(() => process.exit(7)));
+      (await import("signal-exit")).onExit(() => console.log("hook"));
+      slowly(node);
+      raise();
+      await pause(60_000);`,
+    lines: ["closed", "hook"],
+    end: 7,
+  },
+  {
+    title: "waits for a hook of signal-exit that returns true, and raises it again later",
+    source: `
+      const node = await createNode(options);
+      const flush = () => node.close().then(() => pause(100)).then(() => console.log("flushed"));
+      (await import("signal-exit")).onExit(() => (flush().then(() => raise()), true));
+      slowly(node);
+      raise();
+      await pause(60_000);`,
+    lines: ["closed", "flushed"],
+    end: "SIGTERM",
+  },
+  {
+    title: "stops a worker whose browser is closed by a listener that never ends the process",
+    source: `
+      const { z } = await import("zod");
+      const { defineQueue } = await import("mosaik");
+      const node = await createNode({ ...options, data: "memory" });
+      const prints = await node.open(defineQueue("prints", { schema: z.number() }));
+      await prints.addMany([1, 2, 3, 4, 5].map((value) => ({ value, retry: { attempts: 1 } })));
+      const browser = new Promise((_, reject) => process.on("SIGTERM", () => reject(new Error("closed"))));
+      const worker = prints.work((n) => (n === 1 && raise(), browser));
+      for await (const { problems } of node.status.changes()) if (problems.length > 0) break;
+      await worker.close();
+      console.log("failed: " + (await prints.counts()).failed);
+      await node.close();
+      process.exit(7);`,
+    lines: [expect.stringMatching(/has stopped.*SIGTERM.*closeOnSignals/), "failed: 0"],
+    end: 7,
   },
   {
     title: "is what SIGINT means on Fly",
