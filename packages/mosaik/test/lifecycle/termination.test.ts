@@ -262,9 +262,7 @@ for (const when of ["before", "after"]) {
   });
 }
 
-test("a terminating node keeps its lock for longer than a lease, and passes its election on", {
-  tags: "slow",
-}, async (scene) => {
+test("a terminating node keeps its lock for longer than a lease, and passes its election on", async (scene) => {
   const { cluster, node, other } = scene;
   const lock = await node.lock("invoices", { leaseMs: 2_000 });
   const leaders: string[] = [];
