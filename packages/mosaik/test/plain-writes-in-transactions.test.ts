@@ -1,42 +1,35 @@
 import { createLogger } from "@mosaik/primitives";
 import { describe, expect, test } from "vitest";
-import { z } from "zod";
-import {
-  defineCell,
-  defineEventLog,
-  defineList,
-  defineMap,
-  defineOnce,
-  definePriorityQueue,
-  defineQueue,
-  defineSet,
-} from "../src/index.ts";
+import { defineCell, type Transaction } from "../src/index.ts";
 import { createTestNode } from "../src/testing.ts";
-
-const schema = z.number();
-const Counts = defineMap("counts", { schema });
-const Refined = defineMap("refined", { schema: schema.refine((count) => count >= 0) });
-const Mails = defineQueue("mails", { schema });
-const Lines = defineEventLog("lines", { schema });
-const Cache = defineMap("cache", { schema, limit: { entries: 10, whenFull: "evict" } });
+import {
+  addOne,
+  Cache,
+  Counts,
+  Lines,
+  Mails,
+  prepareEveryWrite,
+  Refined,
+  schema,
+} from "./plain-writes/every-write.ts";
 
 async function startNode() {
   const warnings: string[] = [];
-  const log = createLogger((level, _name, text) => void (level === "warn" && warnings.push(text)));
+  const errors: unknown[] = [];
+  const log = createLogger((level, _name, text, fields) => {
+    if (level === "warn") warnings.push(text);
+    if (level === "error") errors.push(fields);
+  });
   const node = await createTestNode({ log });
   return {
     node,
     warnings,
+    /** The fields of each logged error. */
+    errors,
     counts: await node.open(Counts),
     refined: await node.open(Refined),
     mails: await node.open(Mails),
     lines: await node.open(Lines),
-    cache: await node.open(Cache),
-    cell: await node.open(defineCell("cell", { schema })),
-    once: await node.open(defineOnce("once", { schema })),
-    set: await node.open(defineSet("set", { schema })),
-    list: await node.open(defineList("list", { schema })),
-    heap: await node.open(definePriorityQueue("heap", { schema })),
     /** The number of stored entries of each collection. */
     sizes: async () => (await node.data.list()).map(({ name, entries }) => [name, entries]),
     [Symbol.asyncDispose]: () => node[Symbol.asyncDispose](),
@@ -47,56 +40,20 @@ type Started = Awaited<ReturnType<typeof startNode>>;
 type Write = (started: Started) => Promise<unknown>;
 
 const refusal = { name: "TypeError", message: expect.stringMatching(/tx\.open.*node\.outside/) };
-const many = Array.from({ length: 2_500 }, (_, at) => at);
-const { signal } = new AbortController();
-const ttlMs = 60_000;
-const addOne = (count: number): number => count + 1;
 
 describe("a write through node.open in the callback of a transaction", () => {
   test("is refused, and writes nothing, if the callback waits for it", async () => {
     await using started = await startNode();
-    const { node, counts, refined, mails, lines, cell, set, list, heap } = started;
-    await Promise.all([counts.set("old", 1), list.push(1), mails.add(1, { id: "old" })]);
+    const { node, counts } = started;
+    const writes = await prepareEveryWrite(node);
     const before = await started.sizes();
-    const writes: (() => Promise<unknown>)[] = [
-      () => counts.set("a", 1),
-      () => counts.set("a", 1, { signal, keepTtl: true }),
-      () => counts.setMany(many.map((at) => [`${at}`, at])),
-      () => counts.increment("a"),
-      () => counts.update("a", addOne, { initial: 0 }),
-      () => counts.update("a", addOne, { initial: 0, signal }),
-      () => counts.compareAndSet("old", 1, 2),
-      () => counts.delete("old"),
-      () => counts.deleteMany(["old"]),
-      () => counts.expire("old", undefined),
-      () => counts.clear(),
-      () => refined.increment("a"),
-      () => refined.increment("a", 1, { signal }),
-      () => cell.set(1),
-      () => set.add(1),
-      () => list.push(2),
-      () => list.shift(),
-      () => list.clear(),
-      () => heap.set("a", 1, { priority: 1 }),
-      () => heap.deleteRange({ below: 10 }),
-      () => mails.removeMany({ state: "waiting" }),
-      () => mails.add(1),
-      () => mails.add(1, { signal }),
-      () => mails.add(1, { id: "new" }),
-      () => mails.addMany(many.map((value) => ({ value }))),
-      () => mails.cancel("old"),
-      () => mails.restart("old"),
-      () => mails.pause(),
-      () => lines.append(1),
-      () => lines.appendMany([{ value: 1 }]),
-      () => node.data.drop("counts"),
-      () => Promise.all([counts.get("a"), counts.set("a", 1)]),
+    writes.push(
       () => counts.get("a").then(() => counts.set("a", 1).finally(() => {})),
       async () => {
         const [outcome] = await Promise.allSettled([counts.set("a", 1)]);
         if (outcome.status === "rejected") throw outcome.reason;
       },
-    ];
+    );
     for (const write of writes) {
       const paying = node.transaction(async (tx) => {
         await tx.open(Cache).increment("paid");
@@ -104,6 +61,9 @@ describe("a write through node.open in the callback of a transaction", () => {
       });
       await expect(paying, String(write)).rejects.toMatchObject(refusal);
       await expect(node.transaction(write), String(write)).rejects.toMatchObject(refusal);
+      // The refusal of the first write ends the callback's wait for the second.
+      const both = node.transaction(() => Promise.all([counts.increment("old", -30), write()]));
+      await expect(both, String(write)).rejects.toMatchObject(refusal);
     }
     await node.sleep(1_000);
     expect(await started.sizes()).toEqual(before);
@@ -147,46 +107,68 @@ describe("a write through node.open in the callback of a transaction", () => {
     const { node, counts, refined, mails } = started;
     const write = async () => {
       await mails.add(await counts.update("a", addOne, { initial: 0 }));
+      await node.transaction((tx) => tx.open(Counts).increment("b"));
       return refined.increment("a");
     };
     expect(await node.transaction(() => node.outside(write))).toBe(1);
     expect(started.warnings).toEqual([]);
   });
 
-  test("is carried out if it may fill a cache, and only the first gets a warning", {
-    tags: "slow",
-  }, async () => {
+  test("is refused as a guard, which would otherwise skip the payment in a second attempt", async () => {
     await using started = await startNode();
-    const { node, counts, refined, cache, once, set, list, heap } = started;
-    await node.transaction(async () => {
-      await counts.setIfAbsent("a", 1);
-      await counts.set("b", 1, { ttlMs });
-      await counts.setMany(
-        many.map((at) => [`${at}`, at]),
-        { ttlMs },
+    const { node, counts, refined } = started;
+    const pay = (id: number, isPlain: boolean) =>
+      node.transaction(async (tx) => {
+        if (await (isPlain ? counts : tx.open(Counts)).setIfAbsent(`payment-${id}`, 1))
+          await tx.open(Refined).increment("account");
+      });
+    const payTen = (isPlain: boolean) =>
+      node.advanceUntil(
+        Promise.allSettled(Array.from({ length: 10 }, (_, id) => pay(id, isPlain))),
       );
-      await counts.increment("c", 1, { ttlMs });
-      await counts.update("d", addOne, { initial: 0, ttlMs });
-      await counts.compareAndSet("d", 1, 2, { ttlMs });
-      await refined.increment("a", 1, { ttlMs });
-      await once.setIfAbsent(1);
-      await heap.setIfAbsent("a", 1, { priority: 1 });
-      await heap.set("b", 1, { priority: 1, ttlMs });
-      await set.add(1, { ttlMs });
-      await list.push(1, { ttlMs });
-      await Promise.all([counts.expire("b", ttlMs), heap.expire("b", ttlMs)]);
-      await list.expire(0, ttlMs);
-      await cache.set("a", 1);
-      await cache.update("a", addOne);
+    expect(await payTen(true)).toMatchObject(Array(10).fill({ reason: refusal }));
+    expect(await payTen(false)).toMatchObject(Array(10).fill({ status: "fulfilled" }));
+    expect(await refined.get("account")).toBe(10);
+  });
+
+  test("is logged if it is refused, although the callback catches the error, at a limited rate", async () => {
+    await using started = await startNode();
+    const { node, errors, counts } = started;
+    const audit = () => node.transaction(() => counts.increment("audits").catch(() => {}));
+    await audit();
+    expect(errors).toMatchObject([{ collection: "counts", refusals: 1, error: refusal }]);
+    for (let count = 2; count <= 30; count++) await audit();
+    expect(errors).toHaveLength(10);
+    // The limit follows the monotonic clock, which stands still while idle time is skipped.
+    node.data.client.context.clock.preventSkips?.(15_000);
+    await node.sleep(15_000);
+    await audit();
+    expect(errors.slice(10)).toMatchObject([{ refusals: 31 }]);
+  });
+
+  test("is carried out beside a refused write if it is not awaited, or is another request's", async () => {
+    await using started = await startNode();
+    const { node, counts, lines } = started;
+    const others: Promise<unknown>[] = [];
+    const otherRequest = async (write: Promise<unknown>) => void (await write);
+    const paying = node.transaction(async () => {
+      others.push(
+        lines.append(1),
+        otherRequest(counts.set("other", 1)),
+        node.transaction((tx) => tx.open(Counts).increment("nested")),
+      );
+      await counts.increment("sold");
     });
-    expect([await counts.size(), await cache.get("a")]).toEqual([many.length + 4, 2]);
-    expect(started.warnings).toEqual([expect.stringMatching(/^"counts" was written .* Use tx/)]);
+    await expect(paying).rejects.toMatchObject(refusal);
+    await node.advanceUntil(Promise.all(others));
+    expect(await counts.getMany(["other", "nested", "sold"])).toEqual([1, 1, undefined]);
   });
 
   test.each<[string, Write]>([
     ["counts", ({ counts }) => counts.update("a", addOne, { initial: 0 })],
     ["refined", ({ refined }) => refined.increment("a")],
     ["mails", ({ mails }) => mails.add(1)],
+    ["lines", ({ node }) => node.transaction((tx) => tx.open(Lines).append(1))],
   ])("is carried out with a warning that names %s if nobody waits for it", async (name, write) => {
     await using started = await startNode();
     const { node, warnings } = started;
@@ -206,16 +188,16 @@ describe("a write through node.open in the callback of a transaction", () => {
     const calls: Promise<unknown>[] = [];
     await node.transaction(() => {
       // This write makes the client send before the checks of the later writes have ended.
-      void counts.set("first", 1, { ttlMs });
+      void node.outside(() => counts.set("first", 1));
       for (const call of [
         () => lines.append(1).then(({ offset }) => offset),
         () => refined.increment("a"),
         () => refined.update("b", addOne, { initial: 0 }),
       ])
         calls.push(call(), node.outside(call));
-      void refined.set("a", 100, { ttlMs });
+      void node.outside(() => refined.set("a", 100));
       void counts.set("b", 1);
-      void counts.set("b", 2, { ttlMs });
+      void node.outside(() => counts.set("b", 2));
       calls.push(refined.get("a"), counts.get("b"));
     });
     expect(await node.advanceUntil(Promise.all(calls))).toEqual([0, 1, 1, 2, 1, 2, 100, 2]);
@@ -268,6 +250,7 @@ describe("a write through node.open in the callback of a transaction", () => {
         node.open(defineCell("new", { schema })),
         unrelated,
       ]);
+      await node.transaction((inner) => inner.open(Counts).get("a"));
       await using _lock = await node.lock("report");
       await tx.open(Refined).increment("a");
       await tx.open(Counts).update("a", (count) => count + 1, { initial: 0 });
@@ -278,5 +261,82 @@ describe("a write through node.open in the callback of a transaction", () => {
     ended.resolve();
     await later;
     expect(warnings).toEqual([]);
+  });
+});
+
+describe("a nested transaction that writes", () => {
+  /** Takes an item after a pause, so that it commits in a later turn than it begins. */
+  const take = ({ node }: Started, key: string, pauseMs: number) =>
+    node.transaction(async (tx) => {
+      await node.sleep(pauseMs);
+      await tx.open(Counts).increment(key, -1);
+    });
+
+  test("is refused and logged before it commits, however often its callers conflict", async () => {
+    await using started = await startNode();
+    const { node, errors, counts } = started;
+    const order = () =>
+      node.transaction(async (tx) => {
+        await tx.open(Refined).increment("orders");
+        await take(started, "tea", 1);
+      });
+    const outcomes = await node.advanceUntil(Promise.allSettled(Array.from({ length: 10 }, order)));
+    expect(outcomes).toMatchObject(Array(10).fill({ reason: refusal }));
+    expect(await counts.size()).toBe(0);
+    expect(errors[0]).toMatchObject({ collection: "counts", error: refusal });
+  });
+
+  test.each<[string, Write]>([
+    [
+      "a quicker one is refused",
+      (started) => Promise.all([take(started, "a", 1), take(started, "b", 50)]),
+    ],
+    [
+      "the callback stops waiting for it",
+      (started) => Promise.race([take(started, "a", 50), started.node.sleep(10)]),
+    ],
+    [
+      "it is awaited only together with a later write",
+      async (started) => {
+        const taking = take(started, "a", 50);
+        await started.node.sleep(10);
+        await Promise.all([started.counts.increment("b"), taking]);
+      },
+    ],
+    [
+      "it is awaited only later, beside another that is then refused",
+      async (started) => {
+        const taking = take(started, "a", 50);
+        await Promise.all([take(started, "b", 20), started.node.sleep(10).then(() => taking)]);
+      },
+    ],
+  ])("writes nothing if %s", async (_, write) => {
+    await using started = await startNode();
+    const { node, errors, counts } = started;
+    await node.transaction(() => write(started)).catch(() => {});
+    await node.sleep(1_000);
+    expect(await counts.size()).toBe(0);
+    expect(errors.at(-1)).toMatchObject({ error: refusal });
+  });
+
+  test("is refused if it is the transaction of a job, a step or an event", async () => {
+    await using started = await startNode();
+    const { node, counts, mails, lines } = started;
+    const outcomes: unknown[] = [];
+    const write = (tx: Transaction) => tx.open(Counts).increment("a");
+    const nest = (inner: () => Promise<unknown>) =>
+      node
+        .transaction(inner)
+        .catch((error: unknown) => error)
+        .then((outcome) => void outcomes.push(outcome));
+    mails.work(async (_value, run) => {
+      await run.step("pay", (step) => nest(() => step.transaction(write)));
+      await nest(() => run.transaction(write));
+    });
+    lines.work("billing", (_event, run) => nest(() => run.acknowledge(write)), { start: "first" });
+    await Promise.all([mails.add(1), lines.append(1)]);
+    await node.advanceUntil(() => outcomes.length === 3);
+    expect(outcomes).toMatchObject([refusal, refusal, refusal]);
+    expect(await counts.size()).toBe(0);
   });
 });

@@ -433,8 +433,8 @@ export interface NodeHandle {
    *
    * - A worker or a served function that it opens stays open when the leadership ends.
    * - A command that it sends to the leader's group is accepted in any term.
-   * - The callback may await its writes through handles from `node.open`. They are repeated if the callback runs
-   *   again, and they stay if the transaction fails.
+   * - The callback may await its writes through handles from `node.open`, and its transactions. They are repeated if
+   *   the callback runs again, and they stay if the transaction fails.
    *
    * That also holds for the promises and timers that it starts. Your own `AsyncLocalStorage` values are kept.
    * Use it for a worker that a module starts at its first use, because that may happen on a leader.

@@ -10,6 +10,7 @@ import {
   type Logger,
   type OptionNames,
   onAbort,
+  outside,
   waitAtMost,
 } from "mosaik/internal/adapters";
 import { drainTimeoutMsDefault, idempotencyDefaults, limitDefaults } from "./config.ts";
@@ -281,7 +282,8 @@ export function createGateway(node: GatewayNode, options: GatewayOptions): Gatew
     log.warn("the gateway closes although some requests have not been answered", { timeoutMs });
   };
   return {
-    fetch: async (request) => app.fetch(request),
+    // A request is no part of a transaction whose callback makes it, just as if it had come over the network.
+    fetch: async (request) => outside(() => app.fetch(request)),
     openApi,
     close,
     [Symbol.asyncDispose]: () => close(),

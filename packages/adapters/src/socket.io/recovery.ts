@@ -1,4 +1,4 @@
-import { Deadline, defineMap, durationMsMax } from "mosaik/internal/adapters";
+import { Deadline, defineMap, durationMsMax, outside } from "mosaik/internal/adapters";
 import type { Namespace, Server, Socket } from "socket.io";
 import type { Room, Session, SocketId } from "socket.io-adapter";
 import * as v from "valibot";
@@ -138,10 +138,11 @@ export class Recovery {
     if (offset === undefined || sent.length === 0) return;
     this.#log.append("mark");
     const session = { sid, rooms, data, sent, offset, mark, epoch };
-    const storing = openSessions()
-      .then((sessions) =>
-        sessions.set(this.#keyOf(pid), session, { ttlMs: Math.min(ttlMs, durationMsMax) }),
-      )
+    // A session is no part of a transaction whose callback disconnects its socket.
+    const storing = outside(async () => {
+      const sessions = await openSessions();
+      await sessions.set(this.#keyOf(pid), session, { ttlMs: Math.min(ttlMs, durationMsMax) });
+    })
       .catch(this.#cluster.report)
       .then(() => {
         if (this.#storing.get(pid) === storing) this.#storing.delete(pid);

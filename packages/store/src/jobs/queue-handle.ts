@@ -197,7 +197,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
     options?: WaitOptions,
   ): Promise<void> {
     checkOptions("sendFailuresTo()", options, waitOptions);
-    if (target === null) return this.#run(routeFailures, null, options);
+    if (target === null) return await this.#run(routeFailures, null, options);
     const format = queueFormats.get(target);
     if (format?.codecId !== superjsonCodec.id || target.schemas?.value !== failureNoticeSchema) {
       throw new TypeError(

@@ -264,7 +264,7 @@ test("a callback may wait for those before and behind it, and for nested calls o
     let nested: Promise<unknown> | undefined;
     const wait = async (): Promise<void> => {
       nested ??= Promise.all([
-        node.transaction(numbered()),
+        outside(() => node.transaction(numbered())),
         outside(() => counters.update("next", (number) => number + 1)),
       ]);
       await Promise.all([calls[1], calls[3], nested]);

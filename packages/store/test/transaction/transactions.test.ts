@@ -182,7 +182,7 @@ describe("a transaction", () => {
       await write(1);
       const seen = node.transaction(async (tx) => {
         await tx.open(Accounts).get("absent");
-        await write(2);
+        await outside(() => write(2));
         await outside(() => accounts.delete("1"));
         const inside = tx.open(Accounts);
         return Promise.all([inside.page(), tx.open(Totals).get("last"), inside.size()]);

@@ -10,6 +10,11 @@ class WatchedPromise<Value> extends Promise<Value> {
   /** Gets each promise that `then`, `catch` or `finally` derives from this one, and returns its replacement. */
   onDerived: <Derived>(derived: Promise<Derived>) => Promise<Derived> = (derived) => derived;
 
+  /** Like `catch`, but does not count as asking for the result. */
+  listenForFailure(listener: (error: unknown) => void): void {
+    void super.then(undefined, listener);
+  }
+
   // biome-ignore lint/suspicious/noThenProperty: this class is a promise.
   override then<Fulfilled = Value, Rejected = never>(
     onFulfilled?: ((value: Value) => Fulfilled | PromiseLike<Fulfilled>) | null,
@@ -62,13 +67,19 @@ export class CallFailures {
   /** Watches the promise of one call, and returns the promise to give to the callback. */
   watch<Value>(promise: Promise<Value>): Promise<Value> {
     if (this.#phase === "ended") return promise;
-    const watched = new WatchedPromise<Value>((resolve, reject) => promise.then(resolve, reject));
     let isObserved = false;
-    void watched.then(undefined, (error) => {
+    const note = (error: unknown): void => {
       if (this.#phase === "ended" && !isObserved) throw error;
       const isInTime = this.#phase === "running";
       this.#failures.push({ error, isHandled: () => isInTime && isObserved });
-    });
+    };
+    const watched = new WatchedPromise<Value>((resolve, reject) =>
+      promise.then(resolve, (error: unknown) => {
+        // It listens only now, because a second listener would hide that a callback waits for a nested transaction.
+        watched.listenForFailure(note);
+        reject(error);
+      }),
+    );
     // A `then` without a handler for errors only passes the failure on, so the derived promise is watched too.
     watched.onDerived = (derived) => {
       isObserved = true;

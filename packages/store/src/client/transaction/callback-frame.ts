@@ -1,18 +1,33 @@
 // V8 knows which async functions wait for the code that is running, and lists them in the stack of an error. It follows
 // `await`, `then` and the combinators such as `Promise.all`. It stops at a promise that has several listeners, and at a
-// promise that a callback resolves by hand, as `abortable` does. Other engines may list nothing.
+// promise that a callback resolves by hand, as `abortable` does.
+//
+// Bun follows only `await` and the combinators. So the methods that write use no `then`, and those that are async say
+// `return await` where they return a promise. Other engines may list nothing.
 
-/** A minifier renames functions, but leaves a string alone. */
-const frameName = "mosaikTransactionCallback";
+/** A minifier renames functions, but leaves a string alone. Bun lists no computed name, so the key below repeats this one. */
+const frameName = "mosaik transaction callback";
 
 const frames = {
-  async [frameName](result: Promise<unknown>): Promise<void> {
-    await result;
+  async "mosaik transaction callback"<Value>(
+    callback: () => Value | PromiseLike<Value>,
+    returned: (value: Value) => void,
+    threw: (error: unknown) => void,
+  ): Promise<void> {
+    try {
+      returned(await callback());
+    } catch (error) {
+      threw(error);
+    }
   },
 };
 
-/** Waits for the result of a transaction's callback, under a name that {@link isAwaitedByCallback} finds. */
-export const awaitAsCallback: (result: Promise<unknown>) => Promise<void> = frames[frameName];
+/** Calls the callback of a transaction, and waits for it under a name that {@link isAwaitedByCallback} finds. */
+export const awaitAsCallback: <Value>(
+  callback: () => Value | PromiseLike<Value>,
+  returned: (value: Value) => void,
+  threw: (error: unknown) => void,
+) => Promise<void> = frames[frameName];
 
 /** What we use of a frame of V8's stack. */
 interface CallSite {

@@ -20,6 +20,7 @@ import { checkCanGoOn, commitAttempt, type Fences } from "./commit.ts";
 import { Conflicts } from "./conflicts.ts";
 import { Contender } from "./line.ts";
 import type { StrayWrites } from "./stray-writes.ts";
+import type { NestedCheck } from "./write-checks.ts";
 
 /** The argument of a `node.transaction` callback. It is valid until the callback ends. */
 export interface Transaction {
@@ -83,11 +84,10 @@ export interface Transact {
    * the data, which has the plain writes that this node made before the call, awaited or not.
    *
    * **The callback runs again if something that it has read changes before the commit**, so it
-   * should have no side effects. Only handles from `tx.open` belong to the transaction. A write
-   * through a handle from `node.open` fails with a `TypeError` if the callback awaits it, unless it
-   * is in `node.outside()`, is a `setIfAbsent`, has a `ttlMs` or goes to a map that evicts. Those
-   * writes, the writes that it does not await at once, and a nested `node.transaction` take effect
-   * immediately, in every attempt.
+   * should have no side effects. Only handles from `tx.open` belong to the transaction. The callback
+   * may not await a write through a handle from `node.open`, or another transaction that writes,
+   * except inside `node.outside()`. Such a call writes nothing, fails with a `TypeError`, and is
+   * logged. A write that the callback does not await at once takes effect in every attempt.
    *
    * The transactions of one node that compete for a key line up and share their round trips. A
    * callback may then read what those before it are about to commit, and runs again if they do not.
@@ -151,11 +151,13 @@ export function runTransaction<Value>(
   options: TransactionOptions = {},
   fences: Fences<Value> = [],
 ): Promise<Value> {
-  return inTransactionSpan(client, async (span) => {
+  const { strayWrites } = client;
+  const nested = strayWrites.beginTransaction();
+  const running = inTransactionSpan(client, async (span) => {
     checkArguments(callback, options);
-    const { strayWrites } = client;
-    return runAttempts(client, callback, options, fences, { span, strayWrites });
+    return runAttempts(client, callback, options, fences, { span, strayWrites, nested });
   });
+  return nested === undefined ? running : nested.follow(running);
 }
 
 /** Calls a function in the span of a transaction, which is a child of the caller's span. */
@@ -178,6 +180,8 @@ interface AttemptObserver {
   readonly span?: Span | undefined;
   /** Is set if the callback is the application's. */
   readonly strayWrites?: StrayWrites | undefined;
+  /** Is set if the callback of another transaction may be waiting for this one. */
+  readonly nested?: NestedCheck | undefined;
   /** Is called as soon as an attempt has lost, before the pause that follows it. */
   conflicted?(): void;
 }
@@ -188,7 +192,7 @@ export async function runAttempts<Value>(
   callback: (tx: Transaction) => Value | PromiseLike<Value>,
   options: TransactionOptions,
   fences: Fences<Value>,
-  { span, strayWrites, conflicted }: AttemptObserver,
+  { span, strayWrites, nested, conflicted }: AttemptObserver,
 ): Promise<Value> {
   const { timeoutMs = defaultTransactionTimeoutMs(client), signal, lock } = options;
   const { clock } = client.context;
@@ -200,7 +204,12 @@ export async function runAttempts<Value>(
     const { attempt, round } = scheduled;
     checkCanGoOn(terms);
     span?.set("mosaik.transaction.attempts", conflicts.count + 1);
-    const result = await runCallback(client, attempt, callback, deadline.signal, strayWrites);
+    let result = await runCallback(client, attempt, callback, deadline.signal, strayWrites);
+    const [write] = nested && result.ok && !attempt.conflict ? attempt.writes() : [];
+    if (nested !== undefined && write !== undefined) {
+      const refusal = await abortable(nested.beforeCommit(write.collection), deadline.signal);
+      if (refusal !== undefined) result = fail(refusal);
+    }
     const ranMs = clock.monotonic() - scheduled.startedMs;
     if (round !== undefined) {
       round.ran.resolve(result.ok);

@@ -3,7 +3,7 @@ import { abortable, Deadline } from "@mosaik/primitives/internal";
 import type { KeyspaceClient, WriteOrder } from "../../client/client.ts";
 import { defaultTransactionTimeoutMs } from "../../client/patience.ts";
 import type { HeldReservation } from "../../client/reserver.ts";
-import type { WriteCheck } from "../../client/transaction/stray-writes.ts";
+import type { WriteCheck } from "../../client/transaction/write-checks.ts";
 import { lossesBeforeReserving } from "../../config.ts";
 import { encodeNumberValue } from "../../engine/encoding/value-format.ts";
 import { type Call, type CollectionRef, call, inCollection } from "../../engine/operation.ts";
@@ -54,8 +54,7 @@ export function incrementChecked(
   options: TtlOptions,
 ): Promise<number> {
   options.signal?.throwIfAborted();
-  const mayFillCache = options.ttlMs !== undefined;
-  const writeCheck = client.strayWrites.begin(collection, { signal: options.signal, mayFillCache });
+  const writeCheck = client.strayWrites.begin(collection, options.signal);
   const signal = writeCheck?.signal ?? options.signal;
   const member = { ...checked, signal, writeCheck, ...Promise.withResolvers<number>() };
   const open = openBatches.get(client);

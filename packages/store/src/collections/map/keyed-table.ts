@@ -45,6 +45,6 @@ export class KeyedTable extends RemoteTable {
   expire(key: Key, ttlMs: number | undefined, options: WaitOptions | undefined): Promise<boolean> {
     checkOptions("expire()", options, waitOptions);
     const lifetime = lifetimeOf(this.collection.name, { ttlMs });
-    return this.run(expireEntry, { key, lifetime }, { ...options, ttlMs });
+    return this.run(expireEntry, { key, lifetime }, options);
   }
 }

@@ -158,7 +158,7 @@ export class SetHandle<Value extends CollectionKey> {
     const keys = arrayFrom("the values of addMany()", values).map((one) =>
       this.#members.encode(one),
     );
-    return this.#table.writeInParts(
+    return await this.#table.writeInParts(
       keys,
       keyBytes,
       (table, part) => {
@@ -179,7 +179,7 @@ export class SetHandle<Value extends CollectionKey> {
    * ```
    */
   async delete(value: Value, options?: WaitOptions): Promise<boolean> {
-    return this.#table.delete(this.#members.encode(value), options);
+    return await this.#table.delete(this.#members.encode(value), options);
   }
 
   /**
@@ -194,7 +194,7 @@ export class SetHandle<Value extends CollectionKey> {
   async deleteMany(values: Iterable<Value>, options?: WaitOptions): Promise<number> {
     const given = arrayFrom("the values of deleteMany()", values);
     const encoded = given.map((value) => this.#members.encode(value));
-    return this.#table.deleteMany(encoded, options);
+    return await this.#table.deleteMany(encoded, options);
   }
 
   /**
@@ -206,7 +206,7 @@ export class SetHandle<Value extends CollectionKey> {
    * ```
    */
   async clear(options?: WaitOptions): Promise<void> {
-    return this.#table.clear(options);
+    return await this.#table.clear(options);
   }
 
   /**
@@ -221,7 +221,7 @@ export class SetHandle<Value extends CollectionKey> {
    * ```
    */
   async expire(value: Value, ttlMs: number | undefined, options?: WaitOptions): Promise<boolean> {
-    return this.#table.expire(this.#members.encode(value), ttlMs, options);
+    return await this.#table.expire(this.#members.encode(value), ttlMs, options);
   }
 
   /**

@@ -1,5 +1,4 @@
 import { isMosaikError } from "@mosaik/primitives";
-import { invariant } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../client/client.ts";
 import { waitOutOutage } from "../../client/patience.ts";
 import { gatheredBytesMax } from "../../config.ts";
@@ -30,13 +29,13 @@ export async function addOne(
   try {
     output = await (isShared
       ? client.runGathered(queue, addSingleJobs, job, sizeOf(job))
-      : addAlone(client, queue, job, signal));
+      : client.runAlone(queue, addSingleJobs, job, { signal }));
   } catch (error) {
     const lacksRoom = isMosaikError(error, "REJECTED") || isMosaikError(error, "QUOTA_EXCEEDED");
     if (!isShared || !hasName || !lacksRoom) throw error;
     // A duplicate needs no room, so it may have been refused only for the other jobs of its write. Without any
     // capacity, this write can find its original, but cannot add it behind later jobs.
-    const finding = addAlone(client, queue, { ...job, capacity: 0 }, undefined);
+    const finding = client.runAlone(queue, addSingleJobs, { ...job, capacity: 0 });
     output = await finding.catch(() => Promise.reject(error));
     // A later call may have added the job that was found, and must not overtake this one.
     if ("existing" in output && output.existing.record.addedIn > knownVersion) throw error;
@@ -72,15 +71,4 @@ function canShare(job: NewJob): boolean {
     sizeOf(job) <= gatheredBytesMax &&
     scheduleNameIn(job.id) === undefined
   );
-}
-
-async function addAlone(
-  client: KeyspaceClient,
-  queue: CollectionRef,
-  job: NewJob,
-  signal: AbortSignal | undefined,
-): Promise<AddReceipt | Original> {
-  const [output] = await client.run(call(queue, addSingleJobs, [job]), { signal });
-  invariant(output !== undefined, "each job has an outcome");
-  return output;
 }

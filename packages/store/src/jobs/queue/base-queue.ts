@@ -595,8 +595,8 @@ export class BaseQueue<Value, Result, Input> {
    * await mails.retryMany({ state: "failed", key: "customer-7" });
    * ```
    */
-  retryMany(jobs: Iterable<string> | JobFilter, options?: WaitOptions): Promise<number> {
-    return this.#changeJobs("retryMany()", retryJobs, jobs, options).then(sumOf);
+  async retryMany(jobs: Iterable<string> | JobFilter, options?: WaitOptions): Promise<number> {
+    return sumOf(await this.#changeJobs("retryMany()", retryJobs, jobs, options));
   }
 
   /**
@@ -653,8 +653,8 @@ export class BaseQueue<Value, Result, Input> {
    * await mails.cancelMany(["reminder-1:ann", "reminder-2:ann"]);
    * ```
    */
-  cancelMany(jobs: Iterable<string> | JobFilter, options?: WaitOptions): Promise<number> {
-    return this.#changeJobs("cancelMany()", cancelJobs, jobs, options).then(sumOf);
+  async cancelMany(jobs: Iterable<string> | JobFilter, options?: WaitOptions): Promise<number> {
+    return sumOf(await this.#changeJobs("cancelMany()", cancelJobs, jobs, options));
   }
 
   /**
@@ -896,7 +896,10 @@ export class BaseQueue<Value, Result, Input> {
       if (source.kind !== "id") state ??= source.kind === "failure" ? "failed" : source.state;
       if (source.kind === "key") key = source.key;
       // All ids are read first, so that a job which fails again at once is not retried again and again.
-      ids = await this.#idsToChange(source, options);
+      [ids] = await Promise.all([
+        this.#idsToChange(source, options),
+        this.#client.strayWrites.checkAhead(this.#queue),
+      ]);
     }
     const { capacity } = this.#format;
     const limits = oneWrite((id: Key) => id.length);
@@ -925,7 +928,7 @@ export class BaseQueue<Value, Result, Input> {
 
   async #setMode(owner: string, mode: QueueMode, options?: WaitOptions): Promise<boolean> {
     checkOptions(owner, options, waitOptions);
-    return this.#run(setQueueMode, mode, options);
+    return await this.#run(setQueueMode, mode, options);
   }
 
   #run<In, Out>(

@@ -9,7 +9,7 @@ import type { Transaction } from "../../client/transaction/transaction.ts";
 export class RunWrites {
   readonly #clock: Clock;
   readonly #failures = new CallFailures();
-  readonly #pending = new Set<Promise<unknown>>();
+  readonly #pending = new Set<Promise<void>>();
   #hasEnded = false;
 
   constructor(clock: Clock) {
@@ -28,10 +28,19 @@ export class RunWrites {
 
   /** Follows a transaction, and returns the promise to give to the handler. */
   add<Value>(write: Promise<Value>): Promise<Value> {
-    const forget = (): void => void this.#pending.delete(write);
-    this.#pending.add(write);
-    write.then(forget, forget);
-    return this.#failures.watch(write);
+    return this.#failures.watch(this.#follow(write));
+  }
+
+  /** It is the only listener of the transaction, so that a callback of another transaction can be seen to wait for it. */
+  async #follow<Value>(write: Promise<Value>): Promise<Value> {
+    const ended = Promise.withResolvers<void>();
+    this.#pending.add(ended.promise);
+    void ended.promise.then(() => this.#pending.delete(ended.promise));
+    try {
+      return await write;
+    } finally {
+      ended.resolve();
+    }
   }
 
   /** Notes that the handler has returned or thrown, so that it cannot handle any further failure. */
@@ -42,7 +51,7 @@ export class RunWrites {
   /** Waits for the transactions, including those that their continuations begin at once. It never rejects. */
   async settled(): Promise<void> {
     while (this.isBusy) {
-      await Promise.allSettled(this.#pending);
+      await Promise.all(this.#pending);
       await new Promise<void>((resolve) => this.#clock.soon(resolve));
     }
   }

@@ -162,7 +162,7 @@ export class ConsumerGroup<Value> {
    */
   async seek(start: EventStart, options?: WaitOptions): Promise<SeekResult> {
     checkOptions("seek()", options, waitOptions);
-    return this.#client.run(call(this.#queue, moveGroup, readStart(start)), options);
+    return await this.#client.run(call(this.#queue, moveGroup, readStart(start)), options);
   }
 
   /**
@@ -176,7 +176,7 @@ export class ConsumerGroup<Value> {
    */
   async delete(options?: WaitOptions): Promise<ConsumerGroupStatus | undefined> {
     checkOptions("delete()", options, waitOptions);
-    return this.#client.run(call(this.#queue, deleteGroup, null), options);
+    return await this.#client.run(call(this.#queue, deleteGroup, null), options);
   }
 
   async #change<Output>(

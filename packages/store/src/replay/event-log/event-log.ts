@@ -83,7 +83,7 @@ export class EventLog<Value, Input = Value> {
     const encoded = this.#format.newEvent(event, options);
     const span = this.#client.context.tracer?.start(this.#format.appendSpan);
     const sent = withSpanContext(encoded, span);
-    return inSpan(span, () => this.#appendOne(sent, options?.signal));
+    return await inSpan(span, () => this.#appendOne(sent, options?.signal));
   }
 
   /**
@@ -262,7 +262,6 @@ export class EventLog<Value, Input = Value> {
     // events.
     if (signal === undefined)
       return this.#client.runGathered(this.#log, appendEvents, event, bytesOfEvent(event));
-    const appending = this.#client.run(call(this.#log, appendEvents, [event]), { signal });
-    return appending.then(([outcome]) => outcome as AppendResult); // each event has an outcome
+    return this.#client.runAlone(this.#log, appendEvents, event, { signal });
   }
 }
