@@ -464,7 +464,7 @@ describe("a transaction", () => {
       await write("a");
       const callback = vi.fn(async (tx: Transaction) => {
         await tx.open(Files).get("other");
-        for (const letter of "bc") await write(letter);
+        for (const letter of "bc") await outside(() => write(letter));
         return (await tx.open(Files).get("large"))?.[0];
       });
       expect(await node.transaction(callback)).toBe("a");
