@@ -71,46 +71,28 @@ export const pendingCallsMax = 65_536;
  */
 export const inputBytesMax = 256 * 1024 * 1024;
 
-/**
- * How long a function sheds old calls after the last call that expired, or was shed while the
- * function was busy, in milliseconds. It is the default timeout, so it outlasts the work that was
- * accepted in between.
- */
-export const sheddingMs = 10_000;
-
-/**
- * A function counts as busy for `sheddingMs` after a turn of the event loop that started its calls
- * has lasted this share of a refused call's timeout. In an overload, turns grow to between a quarter
- * and half of the timeout.
- */
-export const busyTurnShare = 0.1;
-
-/** How a function limits the calls that it starts in a saturated process. */
-export const startLimit = {
-  /** Durations, as shares of the timeout that was missed. */
-  shares: {
-    /** The time between two probes of the event loop. */
-    probe: 1 / 50,
-    /** A probe that is this late has met a stall. It must be shorter than the stall that one burst causes. */
-    stall: 1 / 25,
-    /** Shorter stalls do not explain a missed deadline. The stalls of an overload grow beyond this. */
-    harmful: 1 / 3,
-    /** Stalls that are at most this far apart belong together. The gap leaves room for a query. */
-    gap: 1 / 10,
-    /** The time in which finished calls are counted for the pace. */
-    slice: 1 / 16,
-    /** After this time without a miss or a refusal, the function stops measuring. */
-    calm: 2,
-  },
-  /** The answer of a call that has used less of its timeout is taken to leave in time, which saves a check. */
+/** How an overloaded function limits the calls that it starts. Shares are those of the timeout that its calls miss. */
+export const overload = {
+  /** The number of calls in a moving average. Eleven misses in a row begin the limit. */
+  recentCalls: 16,
+  /** The answer of a call that has used less of its timeout is taken to leave in time, which saves measuring it. */
   promptShare: 1 / 4,
+  /** The most work that starts at once. With less, the process would idle more while these calls await a query. */
+  burstShare: 1 / 6,
+  /** The time that a waiting call needs beyond an average run, because its answer leaves with the last of its burst. */
+  spareShare: 1 / 8,
+  /** The time between two rounds of starts. */
+  roundShare: 1 / 30,
   /** Shorter timeouts count as this many milliseconds, because timers are too coarse for their shares. */
-  timeoutMinMs: 100,
-  /** The work of this many slices may start at once, so that a call can wait for several such turns. */
-  burstSlices: 2,
-  /** Calls may start this much faster than they have finished. */
-  growth: 1.25,
+  timeoutMsMin: 100,
+  /** After this many rounds with a short queue, which take two timeouts, the limit ends. */
+  calmRounds: 60,
+  /** The time after which the measured work of a call has lost most of its weight. */
+  workMemoryShare: 1 / 4,
 } as const;
+
+/** For this share of its timeout, a call looks for a handler that can start it at once. Then it waits at one of them. */
+export const busySearchShare = 1 / 4;
 
 /** Default of `maxConcurrent`: more calls than a process handles well, few enough for its memory. */
 export const maxConcurrentDefault = 16_384;

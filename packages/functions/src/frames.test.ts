@@ -9,6 +9,7 @@ const call = {
   kind: "call",
   call: 7,
   slot: 3,
+  hasAlternative: false,
   timeoutMs: 2_000,
   deadline: 86_402_000.125,
   trace: undefined,
@@ -16,6 +17,7 @@ const call = {
 } as const;
 const examples: CallFrame[] = [
   call,
+  { ...call, hasAlternative: true },
   {
     ...call,
     trace: new Uint8Array(25).fill(0xab),

@@ -19,6 +19,8 @@ export const refusals = [
   "expired",
   /** Too many answers wait to be sent to this node. The caller sends the call again. */
   "answers-waiting",
+  /** The call has `hasAlternative`, and would have to wait for its turn. */
+  "busy",
 ] as const;
 
 /**
@@ -55,6 +57,8 @@ export type CallFrame =
       readonly kind: "call";
       readonly call: number;
       readonly slot: number;
+      /** Set if the caller would rather try another handler than wait for a turn. It needs version 2 of the protocol. */
+      readonly hasAlternative?: boolean;
       /** The remaining time in milliseconds, or `Infinity` if the call has no deadline. */
       readonly timeoutMs: number;
       /** The earliest time on the handler's monotonic clock at which the caller may give up, in milliseconds. */
@@ -125,6 +129,8 @@ const callFieldsBytes = 16;
 /** The most bytes that a frame needs in addition to its value. */
 export const frameOverheadBytes = headBytes + callFieldsBytes + textBytesMax;
 const noDeadline = 0xffff_ffff;
+/** The bit of a call's slot that stands for `hasAlternative`. */
+const alternativeBit = 0x8000;
 
 /** Returns memory for a frame, which is then written from the first to the last byte. */
 export type Allocate = (bytes: number) => Uint8Array;
@@ -169,7 +175,8 @@ function writeBody(writer: ByteWriter, frame: CallFrame): ByteWriter {
     case "call": {
       const { slot, timeoutMs, deadline, trace, value } = frame;
       const ms = timeoutMs === Number.POSITIVE_INFINITY ? noDeadline : Math.ceil(timeoutMs);
-      writer.u16(slot).u32(ms).f64(deadline);
+      writer.u16(frame.hasAlternative ? slot | alternativeBit : slot);
+      writer.u32(ms).f64(deadline);
       writer.u16(trace?.length ?? 0);
       if (trace !== undefined) writer.raw(trace);
       return writer.raw(value);
@@ -216,13 +223,16 @@ function readFrame(reader: ByteReader): CallFrame {
   const call = reader.u32();
   switch (kind) {
     case "call": {
-      const slot = reader.u16();
+      const bits = reader.u16();
+      const slot = bits & ~alternativeBit;
+      const hasAlternative = bits !== slot;
       const ms = reader.u32();
       const timeoutMs = ms === noDeadline ? Number.POSITIVE_INFINITY : ms;
       const deadline = reader.f64();
       if (Number.isNaN(deadline)) reader.refuse();
       const trace = readTrace(reader);
-      return { kind, call, slot, timeoutMs, deadline, trace, value: reader.raw(reader.left) };
+      const value = reader.raw(reader.left);
+      return { kind, call, slot, hasAlternative, timeoutMs, deadline, trace, value };
     }
     case "answer":
     case "item":

@@ -85,7 +85,9 @@ export type FunctionMessage = v.InferOutput<typeof FunctionMessage>;
 
 /** Protocol of all calls of one peer to another. The caller opens the link and keeps it open. */
 export const FunctionProtocol = defineProtocol("functions", {
-  version: 1,
+  version: 2,
+  // COMPAT(9b0124bb5): it speaks only version 1, whose calls lack `hasAlternative`.
+  oldest: 1,
   message: defineMessage<FunctionMessage>("mosaik/functions", {
     maxBytes: 33 * 1024,
     schema: FunctionMessage,

@@ -25,17 +25,23 @@ const pooled: CreateHandler = (cluster) => {
 /** Virtual time cannot pass within a turn, so the server's clock runs ahead, and it pauses until the world has caught up. */
 const blocking: CreateHandler = (cluster, server) => {
   const now = server.clock.monotonic.bind(server.clock);
+  const after = server.clock.after.bind(server.clock);
   let busyUntil = 0;
   let running = 0;
   server.clock.monotonic = () => Math.max(now(), busyUntil);
+  // A pause also holds back what the server has written already, so no timer may begin one before that has arrived.
+  server.clock.after = (ms, run) => {
+    let timer = after(ms, () => {
+      if (now() >= busyUntil + 10) run();
+      else timer = after(10, run);
+    });
+    return { cancel: () => timer.cancel() };
+  };
   return async (ms) => {
     busyUntil = server.clock.monotonic() + ms;
-    const done = cluster.sleep(busyUntil - now());
-    running++;
-    // A pause also holds back what the server has written already, which a real socket would deliver.
-    await cluster.sleep(Math.min(ms, 20));
-    cluster.pause(server);
-    await done;
+    // It pauses at once, or callers would learn the time of a clock that is ahead.
+    if (running++ === 0) cluster.pause(server);
+    await cluster.sleep(busyUntil - now());
     if (--running === 0) cluster.resume(server);
   };
 };
@@ -144,67 +150,15 @@ describe("a function refuses nothing of", () => {
     }));
 });
 
-describe("once a call has expired before it could start", () => {
-  it("calls that have used half of their timeout are refused", () =>
-    inCluster(async (cluster) => {
-      const { callInPause } = await start(cluster, waiting);
-      const outcomes = await callInPause(900, 1_700, 2_200, Number.POSITIVE_INFINITY);
-      expect(outcomes).toEqual(["UNKNOWN_OUTCOME", "no-capacity", "ok", "ok"]);
-    }));
-
-  it("much shorter timeouts neither prolong the shedding nor begin it again", () =>
-    inCluster(async (cluster) => {
-      const { callInPause } = await start(cluster, waiting);
-      await callInPause(900);
-      for (let left = 10; left > 0; left--) await callInPause(100);
-      expect(await callInPause(100, 1_500)).toEqual(["UNKNOWN_OUTCOME", "ok"]);
-    }));
-
-  it("refusals do not prolong the shedding of an idle function", () =>
-    inCluster(async (cluster) => {
-      const { callInPause } = await start(cluster, waiting);
-      await callInPause(900);
-      const outcomes: string[] = [];
-      for (const restMs of [8_500, 0]) {
-        await cluster.sleep(restMs);
-        outcomes.push(...(await callInPause(1_500)));
-      }
-      expect(outcomes).toEqual(["no-capacity", "ok"]);
-    }));
-
-  it("further expired calls prolong the shedding of an idle function", () =>
-    inCluster(async (cluster) => {
-      const { callInPause } = await start(cluster, waiting);
-      for (let left = 2; left > 0; left--) {
-        await callInPause(900);
-        await cluster.sleep(8_500);
-      }
-      expect(await callInPause(1_500)).toEqual(["no-capacity"]);
-    }));
-
-  it.each([
-    ["prolongs the shedding for ten seconds after a long turn", blocking, 160, "no-capacity"],
-    ["does not prolong the shedding after a short turn", blocking, 140, "ok"],
-    ["does not prolong the shedding after a call that only waits", waiting, 160, "ok"],
-  ])("a refusal %s", (_, handler, ms, second) =>
-    inCluster(async (cluster) => {
-      const { call, callInPause } = await start(cluster, handler);
-      await callInPause(900);
-      await call(ms);
-      await call(0); // a later turn must not hide the long turn
-      const outcomes: string[] = [];
-      for (let left = 3; left > 0; left--) {
-        await cluster.sleep(8_000);
-        outcomes.push(...(await callInPause(1_500)));
-      }
-      expect(outcomes).toEqual(["no-capacity", second, "ok"]);
-    }),
-  );
-});
+it("a few calls that have expired get no old call refused", () =>
+  inCluster(async (cluster) => {
+    const { callInPause } = await start(cluster, waiting);
+    expect(await callInPause(900, 1_100, 1_700)).toEqual(["UNKNOWN_OUTCOME", "ok", "ok"]);
+  }));
 
 const seeds = Array.from({ length: 20 }, (_, index) => index + 1).slice(0, inject("seedsMax"));
 
-describe.each(seeds)("ten seconds after a timeout, an idle function (seed %i)", (seed) => {
+describe.each(seeds)("after a timeout, an idle function (seed %i)", (seed) => {
   it("takes uploads that need most of their timeout", { tags: "slow" }, () =>
     inCluster(
       async (cluster) => {
@@ -217,7 +171,6 @@ describe.each(seeds)("ten seconds after a timeout, an idle function (seed %i)", 
         };
         expect(await upload(750_000)).toBe("ok");
         expect(await upload(1_300_000)).toBe("UNKNOWN_OUTCOME");
-        expect(await upload(750_000)).toBe("no-capacity");
         for (let left = 10; left > 0; left--) expect(await upload(750_000)).toBe("ok");
         expect(server.status.value.problems).toEqual([]);
       },
@@ -230,9 +183,7 @@ describe.each(seeds)("ten seconds after a timeout, an idle function (seed %i)", 
       async (cluster) => {
         const { call, callInPause, offer, problems } = await start(cluster, waiting);
         expect(await call(0, 500)).toBe("ok");
-        await callInPause(500);
-        const shedding = await offer(2, 10, () => call(0, 500));
-        expect(await shedding.outcomes[0]).toBe("no-capacity");
+        await callInPause(...Array.from({ length: 20 }, () => 500));
         const { outcomes } = await offer(2, 60, () => call(0, 500));
         await expectAllOk(outcomes);
         expect(problems()).toEqual([]);

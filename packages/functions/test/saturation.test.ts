@@ -156,6 +156,45 @@ describe.each(seeds)("a handler that computes after an await (seed %i)", (seed) 
       }),
   );
 
+  it(
+    "sends the calls without a turn on to a handler that is less preferred",
+    { tags: "slow" },
+    () =>
+      run(async (cluster) => {
+        const { server, functions, offer, heavy } = await start(cluster);
+        await (await offer(3 * capacity, 8, heavy)).outcomes;
+        const spare = await cluster.node();
+        spare.functions.serve(Heavy, () => {});
+        await functions.call(Heavy, undefined, { peers: ({ peer }) => peer === spare.peer });
+        const prefer = ({ peer }: { peer: string }) => (peer === server.node.peer ? 0 : 1);
+        const startedAt = cluster.world.elapsedMs;
+        const calls = Array.from({ length: capacity }, () =>
+          functions.call(Heavy, undefined, { timeoutMs, prefer }),
+        );
+        await Promise.all(calls);
+        const tookMs = cluster.world.elapsedMs - startedAt;
+        expect(tookMs).toBeGreaterThan(200);
+        expect(tookMs).toBeLessThan(600);
+      }),
+  );
+
+  it("lets calls wait for a turn if the other handler keeps failing", { tags: "slow" }, () =>
+    run(async (cluster) => {
+      const { functions, offer, heavy } = await start(cluster);
+      await (await offer(3 * capacity, 8, heavy)).outcomes;
+      const broken = await cluster.node();
+      broken.functions.serve(Heavy, () => Promise.reject(new Error("broken")));
+      for (let left = 5; left > 0; left--) {
+        const call = functions.call(Heavy, undefined, {
+          peers: ({ peer }) => peer === broken.peer,
+        });
+        expect(await outcomeOf(call)).toBe("HANDLER_FAILED");
+      }
+      const burst = await Promise.all(Array.from({ length: capacity / 2 }, () => heavy()));
+      expect(new Set(burst)).toEqual(new Set(["ok"]));
+    }),
+  );
+
   it("is refused nothing after one long pause, in which a call has missed its deadline", () =>
     run(async (cluster) => {
       const { server, offer, heavy } = await start(cluster);
@@ -206,9 +245,8 @@ describe("a function whose calls keep missing their deadlines in a saturated pro
     server: Process,
     miss: () => Promise<unknown>,
     test: () => Promise<void>,
-    turnMs = 800,
   ): Promise<void> {
-    const busy = server.keepBusy(turnMs, 9);
+    const busy = server.keepBusy(800, 9);
     for (let left = 35; left > 0; left--) {
       void outcomeOf(miss());
       await cluster.sleep(200);
@@ -218,10 +256,9 @@ describe("a function whose calls keep missing their deadlines in a saturated pro
   }
 
   it.each([
-    ["limits a sudden burst by default", {}, 800, false],
-    ["takes a sudden burst if the stalls are too short to blame", {}, 400, true],
-    ["takes a sudden burst if it has maxConcurrent", { maxConcurrent: 1_000 }, 800, true],
-  ])("%s", (_, options, turnMs, isTaken) =>
+    ["takes a sudden burst of cheap calls", {}],
+    ["takes a sudden burst if it has maxConcurrent", { maxConcurrent: 1_000 }],
+  ])("%s", (_, options) =>
     inCluster(async (cluster) => {
       const { server, functions } = await start(cluster);
       const Wait = defineFunction<number, void>("wait");
@@ -233,9 +270,8 @@ describe("a function whose calls keep missing their deadlines in a saturated pro
         () => call(2_100),
         async () => {
           const burst = await Promise.all(Array.from({ length: 50 }, () => outcomeOf(call(1))));
-          expect(burst.includes("refused")).toBe(!isTaken);
+          expect(new Set(burst)).toEqual(new Set(["ok"]));
         },
-        turnMs,
       );
     }),
   );

@@ -2,6 +2,7 @@ import { outbox } from "../../../packages/adapters/test/postgres/simulation/work
 import { webStores } from "../../../packages/adapters/test/simulation/stores-workload.ts";
 import { webClients } from "../../../packages/adapters/test/simulation/workload.ts";
 import { verdict } from "../../../packages/cli/test/simulation/workload.ts";
+import { overload } from "../../../packages/functions/test/simulation/overload/workload.ts";
 import { calls } from "../../../packages/functions/test/simulation/workload.ts";
 import { sequencer } from "../../../packages/groups/test/machines/simulation/sequencer/workload.ts";
 import { machines } from "../../../packages/groups/test/machines/simulation/workload.ts";
@@ -143,6 +144,8 @@ const solitary: readonly Workload[] = [
   rules,
   // It aims its own faults, and each must be the only explanation of a failed call.
   calls,
+  // Any fault would excuse a lost call.
+  overload,
   // It needs calm between its trials, because any change of a catalog could repair a stale answer.
   offers,
   // It measures each hand-over in a calm cluster.

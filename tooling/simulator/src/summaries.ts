@@ -34,6 +34,7 @@ const summaries: Readonly<Record<string, string>> = {
   offers: "Hundreds of streams, functions and topics that come and go, with partial catalogs",
   outages: "Plain loops over a stream, whose connections are cut for up to 15 seconds",
   outbox: "PostgreSQL outboxes, with late commits, and failing relays and databases",
+  overload: "A function that computes, with bounded pools of calls, a slow call and a spike",
   pipelines: "Four stages of streams with required groups, through crashes, deploys and outages",
   placement: "Where replicas live while machines are added, drained, restarted and lost",
   queue: "Job queues with misbehaving handlers",

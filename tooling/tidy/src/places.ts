@@ -19,6 +19,7 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/functions/src/caller/handler-clock.ts": [],
   "packages/functions/src/frame-writer.ts": ["@mosaik/primitives"],
   "packages/functions/src/frames.ts": ["@mosaik/primitives", "@mosaik/transport"],
+  "packages/functions/src/handler/overload-policy.ts": [],
   "packages/groups/src/storage/write-buffers.ts": ["@mosaik/primitives"],
   "packages/groups/src/peers/frames.ts": ["@mosaik/primitives", "@mosaik/transport"],
   "packages/groups/src/replica/replica.ts": ["@mosaik/primitives", "@mosaik/transport"],

@@ -19,7 +19,7 @@ import type { HandlerLink } from "./handler-link.ts";
 export const handlerOffer = "function.handler";
 
 /** A refusal after which the call is not sent to that handler again. Only `not-found` can end. */
-export type LastingRefusal = Exclude<CallRefusal, "answers-waiting">;
+export type LastingRefusal = Exclude<CallRefusal, "answers-waiting" | "busy">;
 
 /**
  * The reason why a call could not be sent to a handler, or why the handler refused it. It appears

@@ -169,6 +169,7 @@ export class OpenLink implements LinkListener<FunctionMessage> {
     call: OutgoingCall,
     { definition, forms, value: input }: CallContent,
     trace: TraceContext | undefined,
+    hasAlternative: boolean,
     now: number,
   ): number {
     const number = this.#nextNumber();
@@ -177,7 +178,17 @@ export class OpenLink implements LinkListener<FunctionMessage> {
     const value = isUnreadable ? forms.input.packed.toSuperjson(input) : input;
     const timeoutMs = call.deadline - now;
     const deadline = this.#handlerClock.translate(call.deadline, now);
-    const frame = { kind: "call", call: number, slot, timeoutMs, deadline, trace, value } as const;
+    const frame: CallFrame = {
+      kind: "call",
+      call: number,
+      slot,
+      // COMPAT(9b0124bb5): its handlers would take this bit for a part of the slot.
+      hasAlternative: hasAlternative && this.#link.version >= 2,
+      timeoutMs,
+      deadline,
+      trace,
+      value,
+    };
     this.#calls.set(number, {
       call,
       frame: this.#writer.push(frame, this.#calls.size),

@@ -10,6 +10,7 @@ import {
 import { onAbort } from "@mosaik/primitives/internal";
 import {
   askAgainMs,
+  busySearchShare,
   casualtiesMax,
   repeatPauseMs,
   repeatPauseShareMax,
@@ -102,6 +103,10 @@ export class PendingCall implements OutgoingCall {
   #reject: (error: unknown) => void;
   readonly #aborting: Disposable | undefined;
   #refused: Map<PeerId, { reason: LastingRefusal; entry: PeerEntry }> | undefined;
+  /** The handlers in `#refused` that would take the call if it waited for its turn. */
+  #busy: PeerId[] | undefined;
+  /** True once the call has stopped looking for a handler that can start it at once. */
+  #acceptsWait = false;
   /** The attempt that the call waits for. */
   #current: CallAttempt | undefined;
   /** Earlier attempts of an idempotent call. Their handlers are silent, but may only be blocked and still answer. */
@@ -178,6 +183,11 @@ export class PendingCall implements OutgoingCall {
     } catch (error) {
       return this.#fail(error); // of the `peers` rule
     }
+    if (this.#busy !== undefined) {
+      // Waiting at a busy handler is better than going to a handler that keeps failing.
+      const isHealthy = typeof choice !== "string" && choice.allows(now, this.request.key);
+      if (!isHealthy) return this.#acceptWait();
+    }
     if (choice === "waiting") {
       const refusal = this.#seedRefusal();
       return refusal === undefined ? this.#wait() : this.#fail(refusal);
@@ -195,7 +205,9 @@ export class PendingCall implements OutgoingCall {
     this.#span?.set(peerAttribute, choice.peer);
     const { forms } = this.request;
     if (forms.input !== undefined) this.#context.attempted(this, link.readsPacked(forms));
-    const number = link.start(this, this.request, this.#span?.context, now);
+    const hasAlternative =
+      !this.#acceptsWait && this.request.only === undefined && this.handlers.all.length > 1;
+    const number = link.start(this, this.request, this.#span?.context, hasAlternative, now);
     this.#current = { handler: choice, link, number, startedAt: now };
     if (choice.rank !== undefined) this.#context.watchLeaders(this);
   }
@@ -365,6 +377,7 @@ export class PendingCall implements OutgoingCall {
     // This refusal has queued behind the answers that caused it. They have now been read, so there is room again, and
     // the attempts cannot be faster than the connection.
     if (reason === "answers-waiting") return this.attempt();
+    if (reason === "busy") return this.#onBusy(handler);
     // A call that is refused as expired before its deadline was translated with an outdated reading of the handler's
     // clock. A new reading has arrived before the refusal, so the same handler is worth one more attempt.
     const isMisjudged = reason === "expired" && this.#context.monotonic() < this.deadline;
@@ -373,6 +386,26 @@ export class PendingCall implements OutgoingCall {
       this.#refused ??= new Map();
       this.#refused.set(handler.peer, { reason, entry: handler.entry });
     }
+    this.attempt();
+  }
+
+  #onBusy({ peer, entry }: KnownHandler): void {
+    this.#refused ??= new Map();
+    this.#refused.set(peer, { reason: "no-capacity", entry });
+    // Such a handler breaks the protocol, and asking it again would never end.
+    if (this.#acceptsWait) return this.attempt();
+    this.#busy ??= [];
+    this.#busy.push(peer);
+    const searchedMs = this.#context.monotonic() - this.startedAt;
+    if (searchedMs < busySearchShare * this.request.timeoutMs) this.attempt();
+    else this.#acceptWait();
+  }
+
+  /** Chooses among the busy handlers again. If the call waited at the last of them, that would often be the worst. */
+  #acceptWait(): void {
+    for (const peer of this.#busy ?? []) this.#refused?.delete(peer);
+    this.#busy = undefined;
+    this.#acceptsWait = true;
     this.attempt();
   }
 

@@ -172,6 +172,7 @@ export class CallerLink implements LinkListener<FunctionMessage> {
       link: this,
       used,
       trace,
+      hasAlternative: frame.hasAlternative === true,
       timeoutMs,
       deadline,
       clock: context.clock,
@@ -185,17 +186,17 @@ export class CallerLink implements LinkListener<FunctionMessage> {
     return true;
   }
 
-  /** Runs a call or refuses it, once it is decided whether its caller may make it. */
-  #run(number: number, call: RunningCall, value: Uint8Array): void {
+  /** Runs a call or refuses it, once it is decided whether its caller may make it, and its turn has come. */
+  #run(number: number, call: RunningCall, value: Uint8Array, isCopy = false): void {
     const { used } = call;
     const served = this.#node.find(used.id);
     const refusal =
       this.#refusalOf(served, used.codec) ??
       served?.run(call, value, (answer) => this.#send(number, call, answer));
     if (refusal instanceof Promise) {
-      const kept = new Uint8Array(value); // a view would keep all that was read with it
+      const kept = isCopy ? value : new Uint8Array(value); // a view would keep all that was read with it
       void refusal.then(() => {
-        if (this.#running.get(number) === call) this.#run(number, call, kept);
+        if (this.#running.get(number) === call) this.#run(number, call, kept, true);
       });
     } else if (refusal !== undefined) {
       this.#running.delete(number);

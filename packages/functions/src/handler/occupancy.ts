@@ -7,13 +7,15 @@ export interface Load {
   running: number;
   /** Calls that wait for `allow` to decide about their caller. */
   deciding: number;
+  /** Calls that wait for their turn in an overload. */
+  queued: number;
   /** Generators that still wait although their calls have ended. */
   abandoned: number;
   /** The encoded inputs of the calls that run or wait, in bytes. */
   inputBytes: number;
 }
 
-const noLoad: Readonly<Load> = { running: 0, deciding: 0, abandoned: 0, inputBytes: 0 };
+const noLoad: Readonly<Load> = { running: 0, deciding: 0, queued: 0, abandoned: 0, inputBytes: 0 };
 
 /**
  * Counts the resources that calls use, in total and for each caller, so that one caller cannot take
@@ -71,6 +73,7 @@ export class Occupancy {
       load[state]--;
       load.inputBytes -= inputBytes;
     }
-    if (ofPeer.running + ofPeer.deciding + ofPeer.abandoned === 0) this.#byPeer.delete(peer);
+    if (ofPeer.running + ofPeer.deciding + ofPeer.queued + ofPeer.abandoned === 0)
+      this.#byPeer.delete(peer);
   }
 }

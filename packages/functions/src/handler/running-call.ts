@@ -79,7 +79,13 @@ export class RunningCall implements CallContext {
   leaderScope: LeaderScope | undefined;
   /** What the handler threw, or why its output cannot be sent. */
   failure: unknown;
+  /** The monotonic times at which it arrived, and at which its handler was invoked. */
   readonly startedAt: number;
+  invokedAt: number;
+  /** True if its caller would rather try another handler than wait for a turn. */
+  readonly hasAlternative: boolean;
+  /** True once it has had to wait for its turn. */
+  hasWaited = false;
   /** The time that was left when it was sent, or `Infinity` if it has no deadline. */
   readonly timeoutMs: number;
   /** The size of its encoded input, once it runs. For a streamed input it is the window, or the unread items if they are larger. */
@@ -121,6 +127,7 @@ export class RunningCall implements CallContext {
     readonly link: CallOrigin;
     readonly used: UsedFunction;
     readonly trace: TraceContext | undefined;
+    readonly hasAlternative: boolean;
     /** The time that was left when it was sent, and its deadline on this node's clock. */
     readonly timeoutMs: number;
     readonly deadline: number;
@@ -134,6 +141,8 @@ export class RunningCall implements CallContext {
     this.#clock = init.clock;
     this.#nested = init.nested;
     this.startedAt = init.clock.monotonic();
+    this.invokedAt = this.startedAt;
+    this.hasAlternative = init.hasAlternative;
     this.timeoutMs = init.timeoutMs;
     this.latestEnd = this.startedAt + init.timeoutMs;
     this.#earliestEnd = Math.min(init.deadline, this.latestEnd);

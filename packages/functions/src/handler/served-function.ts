@@ -55,11 +55,10 @@ import { discardItems, ItemReceiver, ItemSender, itemSchemaOf } from "../items.t
 import { rankOf } from "../ranks.ts";
 import { callSpan, endServerSpan, peerAttribute } from "../spans.ts";
 import { whenStreamHasLasted } from "../stream-success.ts";
+import { Admission } from "./admission.ts";
 import { HandlerHealth } from "./handler-health.ts";
-import { LoadShedder } from "./load-shedder.ts";
 import { Occupancy } from "./occupancy.ts";
 import type { CallContext, CallOrigin, RunningCall } from "./running-call.ts";
-import { StartLimiter } from "./start-limiter.ts";
 
 /** Options of {@link Functions.serve}. */
 export interface ServeOptions {
@@ -74,9 +73,9 @@ export interface ServeOptions {
    * The maximum number of calls that run at the same time. Further calls are refused immediately
    * and go to another handler. Calls are also refused while the running calls have 256 MiB of
    * inputs. If the handler waits for a pool, such as that of a database, set this to the number of
-   * calls that the pool completes in about two seconds. Default: 16,384, and a function whose
-   * calls miss their deadlines in a saturated process starts only as many as it can finish. Any
-   * value turns that off.
+   * calls that the pool completes in about two seconds. Default: 16,384, and a function
+   * whose calls mostly miss their deadlines starts only as many as it can compute. With any value,
+   * it counts only what a handler computes before its first `await`.
    *
    * A call keeps its place until its handler returns, even after its caller has given up. Only a call with a streamed
    * output frees its place as soon as it is cancelled or times out, so more generators than this can run for a while.
@@ -151,9 +150,9 @@ export class FunctionServer implements ServedFunction {
   readonly #reviews: Disposable;
   readonly #occupancy: Occupancy;
   readonly #health: HandlerHealth;
-  readonly #shedder: LoadShedder;
-  /** A function has none if it streams or has its own `maxConcurrent`. */
-  readonly #limiter: StartLimiter | undefined;
+  /** A function that streams has none. */
+  readonly #admission: Admission | undefined;
+  readonly #hasOwnLimit: boolean;
   readonly #isStreaming: boolean;
   readonly #maxConcurrent: number;
   readonly #log: Logger;
@@ -197,22 +196,23 @@ export class FunctionServer implements ServedFunction {
     this.#environment = environment;
     this.#handler = handler;
     this.#rate = new RecentRate(environment.context.clock.monotonic());
-    this.#shedder = new LoadShedder(environment.context.clock);
     this.#isStreaming =
       (itemSchemaOf(definition.input) ?? itemSchemaOf(definition.output)) !== undefined;
-    const isExempt = this.#isStreaming || options.maxConcurrent !== undefined;
-    this.#limiter = isExempt ? undefined : new StartLimiter(environment.context.clock);
+    this.#admission = this.#isStreaming ? undefined : new Admission(environment.context.clock);
+    this.#hasOwnLimit = options.maxConcurrent !== undefined;
     this.#maxConcurrent = maxConcurrent;
     this.#occupancy = new Occupancy(
       {
         running: maxConcurrent,
         deciding: maxConcurrent,
+        queued: maxConcurrentDefault,
         abandoned: abandonedMax,
         inputBytes: inputBytesMax,
       },
       {
         running: maxConcurrentPerPeer,
         deciding: maxConcurrentPerPeer,
+        queued: maxConcurrentPerPeerDefault,
         abandoned: abandonedMax / 2,
         inputBytes: inputBytesMax / 2,
       },
@@ -306,7 +306,7 @@ export class FunctionServer implements ServedFunction {
 
   /**
    * Runs a call and sends its answer, or returns the reason why it does not run. Returns a promise if `allow` has not
-   * decided about the caller: try again when it resolves.
+   * decided about the caller, or if the call has to wait for its turn: try again when it resolves.
    */
   run(call: RunningCall, value: Uint8Array, send: Send): CallRefusal | Promise<void> | undefined {
     if (this.#closing !== undefined) return this.#refuse("not-found");
@@ -320,29 +320,27 @@ export class FunctionServer implements ServedFunction {
     if (this.#right.rule !== undefined) this.#origins.add(call.link);
     if (!gate.allows(call.caller, this.#right, call.link)) {
       const pending = gate.pending(call.caller, this.#right, call.link);
-      return pending === undefined ? this.#refuse("not-allowed") : this.#hold(call, pending);
+      if (pending === undefined) return this.#refuse("not-allowed");
+      return this.#hold(call, "deciding", pending);
     }
-    const { timeoutMs, remainingMs } = call;
-    if (remainingMs === 0) {
-      this.#shedder.expire(timeoutMs);
-      this.#limiter?.miss(timeoutMs);
+    if (call.remainingMs === 0) {
+      this.#admission?.expire(call);
       return this.#refuse("expired");
     }
-    // The reason is not "expired", after which a caller that has time left sends the call again.
-    if (!this.#isStreaming && this.#shedder.shed(timeoutMs, remainingMs))
-      return this.#refuse("no-capacity");
     call.inputBytes = this.#windowBytes ?? call.inputBytes;
     if (!this.#hasRoom(call, "running")) return this.#refuse("no-capacity");
-    if (!this.#mayStart(call)) return this.#refuse("no-capacity");
-    this.#shedder.start();
+    const admission = this.#admission;
+    if (admission !== undefined) {
+      // Holding up a handler's call to its own node would waste the work of the outer call.
+      const isPaced = !this.#hasOwnLimit && call.peer !== this.#environment.context.peer;
+      const verdict = admission.admit(call, isPaced);
+      if (verdict === "wait") return this.#hold(call, "queued", admission.nextRound);
+      if (verdict !== "start") return this.#refuse(verdict);
+    }
     // Calls of many requests arrive together, so each call gets its own empty context.
-    return detached(() => this.#start(call, value, send));
-  }
-
-  #mayStart({ peer, timeoutMs }: RunningCall): boolean {
-    // Refusing a handler's call to its own node would waste the work of the outer call.
-    if (this.#limiter === undefined || peer === this.#environment.context.peer) return true;
-    return this.#limiter.admit(timeoutMs);
+    const refusal = detached(() => this.#start(call, value, send));
+    admission?.invoked(call);
+    return refusal;
   }
 
   #start(call: RunningCall, value: Uint8Array, send: Send): CallRefusal | undefined {
@@ -423,7 +421,7 @@ export class FunctionServer implements ServedFunction {
     this.#owned?.closing();
     this.#offer[Symbol.dispose]();
     this.#health[Symbol.dispose]();
-    this.#limiter?.[Symbol.dispose]();
+    this.#admission?.[Symbol.dispose]();
     if (this.definition.subscription) {
       for (const [call, send] of this.#running) this.#endSubscription(call, send, "closed");
     }
@@ -474,15 +472,19 @@ export class FunctionServer implements ServedFunction {
     return waitAtMost(this.#environment.context.clock, withinMs, this.#idle.promise);
   }
 
-  /** Lets a call wait until `allow` has decided about its caller, if there is room for it. */
-  #hold(call: RunningCall, pending: Promise<void>): CallRefusal | Promise<void> {
-    if (!this.#hasRoom(call, "deciding")) return this.#refuse("no-capacity");
+  /** Lets a call wait for `allow` or for its turn, if there is room for it. */
+  #hold(
+    call: RunningCall,
+    state: "deciding" | "queued",
+    pending: Promise<void>,
+  ): CallRefusal | Promise<void> {
+    if (!this.#hasRoom(call, state)) return this.#refuse("no-capacity");
     const { peer, inputBytes } = call;
-    this.#occupancy.take(peer, "deciding", inputBytes);
-    return pending.then(() => this.#occupancy.release(peer, "deciding", inputBytes));
+    this.#occupancy.take(peer, state, inputBytes);
+    return pending.then(() => this.#occupancy.release(peer, state, inputBytes));
   }
 
-  #hasRoom({ peer, inputBytes }: RunningCall, state: "running" | "deciding"): boolean {
+  #hasRoom({ peer, inputBytes }: RunningCall, state: "running" | "deciding" | "queued"): boolean {
     const occupancy = this.#occupancy;
     if (!occupancy.hasRoom(peer, "abandoned", 1)) {
       const message =
@@ -517,7 +519,7 @@ export class FunctionServer implements ServedFunction {
   }
 
   #refuse(reason: CallRefusal): CallRefusal {
-    if (reason === "no-capacity") this.#health.refuse();
+    if (reason === "no-capacity" || reason === "busy") this.#health.refuse();
     this.#figures.refused++;
     this.#metrics.refused.add();
     this.#environment.context.meter.counter(functionMetrics.refusals, reason).add();
@@ -688,9 +690,9 @@ export class FunctionServer implements ServedFunction {
     this.#occupancy.release(call.peer, "running", call.inputBytes);
     const { health } = call; // a stream that has already counted as a success has none
     call.end();
-    this.#limiter?.end(call);
     if (call.span !== undefined) endServerSpan(call.span, last, call.failure);
     const ms = this.#environment.context.clock.monotonic() - call.startedAt;
+    this.#admission?.end(call, call.startedAt + ms);
     // Aborts and failures are judged where they happen. An answer after the deadline is a timeout to its caller.
     if (!call.isAborted && last.kind !== "failed") {
       if (call.isOutOfTime && call.lasting === undefined) health?.timeOut(call.shardedInput);

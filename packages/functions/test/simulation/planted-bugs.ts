@@ -41,8 +41,8 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     bug: "a handler that refuses a call counts as its casualty",
     patches: [
       {
-        from: "this.#refused ??= new Map();",
-        to: "this.#refused ??= new Map(); this.#casualties++;",
+        from: "this.#refused.set(handler.peer, { reason, entry: handler.entry });",
+        to: "this.#refused.set(handler.peer, { reason, entry: handler.entry }); this.#casualties++;",
       },
     ],
     violation: /refusals and one crash/,

@@ -1,0 +1,84 @@
+import type { Clock, Timer } from "@mosaik/primitives";
+import { OncePerTurn } from "@mosaik/primitives/internal";
+import { OverloadPolicy, type Verdict } from "./overload-policy.ts";
+import type { RunningCall } from "./running-call.ts";
+
+/** Applies an {@link OverloadPolicy} to the calls of a function, and tells it of the time, the turns and the rounds. */
+export class Admission implements Disposable {
+  readonly #clock: Clock;
+  readonly #policy = new OverloadPolicy();
+  readonly #turnEnd: OncePerTurn;
+  /** Runs while starts are limited. */
+  #roundTimer: Timer | undefined;
+  /** Set while calls wait. They are resumed in the order in which they began to wait. */
+  #nextRound: PromiseWithResolvers<void> | undefined;
+  #isDisposed = false;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#turnEnd = new OncePerTurn(clock, () => {
+      this.#policy.endTurn(clock.monotonic());
+      this.#schedule();
+    });
+  }
+
+  /** Resolves when the waiting calls should ask again. */
+  get nextRound(): Promise<void> {
+    this.#nextRound ??= Promise.withResolvers();
+    return this.#nextRound.promise;
+  }
+
+  /** Decides whether a call starts now. */
+  admit(call: RunningCall, isPaced: boolean): Verdict {
+    const { timeoutMs, remainingMs, hasAlternative, hasWaited } = call;
+    const now = this.#clock.monotonic();
+    const applicant = { timeoutMs, remainingMs, hasAlternative, hasWaited, isPaced };
+    const verdict = this.#policy.admit(applicant, now);
+    if (verdict === "wait") call.hasWaited = true;
+    else call.invokedAt = now;
+    this.#schedule();
+    return verdict;
+  }
+
+  /** Records that the handler of a call has returned or has reached its first `await`. */
+  invoked(call: RunningCall): void {
+    if (this.#roundTimer !== undefined)
+      this.#policy.block(this.#clock.monotonic() - call.invokedAt);
+  }
+
+  /** Records that a call has expired before it could start. */
+  expire(call: RunningCall): void {
+    this.#policy.miss(call.timeoutMs, this.#clock.monotonic());
+    this.#schedule();
+  }
+
+  /** Records that a call has ended. */
+  end(call: RunningCall, now: number): void {
+    this.#policy.end(call, call.invokedAt, now);
+    this.#schedule();
+  }
+
+  [Symbol.dispose](): void {
+    this.#isDisposed = true;
+    this.#roundTimer?.cancel();
+    this.#resume();
+  }
+
+  #schedule(): void {
+    if (this.#isDisposed) return;
+    const { awaitsTurnEnd, roundMs } = this.#policy;
+    if (awaitsTurnEnd) this.#turnEnd.schedule();
+    if (roundMs === undefined || this.#roundTimer !== undefined) return;
+    this.#roundTimer = this.#clock.after(roundMs, () => {
+      this.#roundTimer = undefined;
+      this.#policy.nextRound(this.#clock.monotonic());
+      this.#schedule();
+      this.#resume();
+    });
+  }
+
+  #resume(): void {
+    this.#nextRound?.resolve();
+    this.#nextRound = undefined;
+  }
+}
