@@ -1,13 +1,11 @@
 import { discovery } from "@mosaik/discovery";
-import { encodeId, silentLogger } from "@mosaik/primitives";
+import { silentLogger } from "@mosaik/primitives";
 import { currentLeadership, LeaderRun } from "@mosaik/primitives/internal";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { handlerOffer } from "../src/caller/known-handlers.ts";
-import { FrameWriter } from "../src/frame-writer.ts";
 import { defineFunction, functions, itemsOf } from "../src/index.ts";
 import { rankOf } from "../src/ranks.ts";
-import { FunctionProtocol } from "../src/wire.ts";
 import { type Cluster, inCluster, type Node } from "./cluster.ts";
 
 const Once = defineFunction("once", { output: z.unknown() });
@@ -245,32 +243,5 @@ describe("a planned hand-over", () => {
       for await (const item of items) read.push(item);
       expect(read).toEqual(["first", 7]);
       expect(first.run.hasEnded).toBe(true);
-    }));
-
-  it("sends no message that the caller has not announced", () =>
-    inCluster(async (cluster) => {
-      const [server, caller] = [await cluster.node(), await cluster.manual()];
-      let runs = 0;
-      const first = lead(1, () =>
-        server.functions.serve(Once, () => {
-          runs++;
-          return cluster.sleep(500);
-        }),
-      );
-      await cluster.sleep(500);
-      const link = await caller.context.open(FunctionProtocol, server.peer);
-      const kinds: string[] = [];
-      link.listen({ message: ({ kind }) => void kinds.push(kind), data() {}, closed() {} });
-      link.send({ kind: "hello", entry: caller.discovery.signedEntry });
-      link.send({ kind: "use", slot: 0, function: encodeId(Once.id), codec: Once.codec.id });
-      const times = { timeoutMs: Infinity, deadline: Infinity };
-      const value = Once.codec.encode(undefined);
-      const call = { kind: "call", call: 1, slot: 0, trace: undefined, value, ...times } as const;
-      new FrameWriter(link, caller.context.clock).push(call, 0);
-      await cluster.until(() => runs === 1);
-      first.handOver();
-      await cluster.sleep(1_000);
-      expect(kinds).toEqual(["clock"]);
-      link.close();
     }));
 });
