@@ -8,7 +8,8 @@ export class Admission implements Disposable {
   readonly #clock: Clock;
   readonly #policy = new OverloadPolicy();
   readonly #turnEnd: OncePerTurn;
-  /** Runs while starts are limited. */
+  /** True while starts are limited. */
+  #isInRound = false;
   #roundTimer: Timer | undefined;
   /** Set while calls wait. They are resumed in the order in which they began to wait. */
   #nextRound: PromiseWithResolvers<void> | undefined;
@@ -42,8 +43,7 @@ export class Admission implements Disposable {
 
   /** Records that the handler of a call has returned or has reached its first `await`. */
   invoked(call: RunningCall): void {
-    if (this.#roundTimer !== undefined)
-      this.#policy.block(this.#clock.monotonic() - call.invokedAt);
+    if (this.#isInRound) this.#policy.block(this.#clock.monotonic() - call.invokedAt);
   }
 
   /** Records that a call has expired before it could start. */
@@ -68,13 +68,24 @@ export class Admission implements Disposable {
     if (this.#isDisposed) return;
     const { awaitsTurnEnd, roundMs } = this.#policy;
     if (awaitsTurnEnd) this.#turnEnd.schedule();
-    if (roundMs === undefined || this.#roundTimer !== undefined) return;
-    this.#roundTimer = this.#clock.after(roundMs, () => {
-      this.#roundTimer = undefined;
-      this.#policy.nextRound(this.#clock.monotonic());
-      this.#schedule();
-      this.#resume();
+    if (roundMs === undefined || this.#isInRound) return;
+    this.#isInRound = true;
+    const clock = this.#clock;
+    const dueAt = clock.monotonic() + roundMs;
+    // Node.js would run an overdue timer in the turn that has set it, so handlers that block would keep the process
+    // from all I/O. The timer is therefore set after this turn, and leaves some time for the answers to be sent.
+    clock.soon(() => {
+      if (this.#isDisposed) return;
+      const ms = Math.max(dueAt - clock.monotonic(), roundMs / 10);
+      this.#roundTimer = clock.after(ms, () => this.#beginRound());
     });
+  }
+
+  #beginRound(): void {
+    this.#isInRound = false;
+    this.#policy.nextRound(this.#clock.monotonic());
+    this.#schedule();
+    this.#resume();
   }
 
   #resume(): void {

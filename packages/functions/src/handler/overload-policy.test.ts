@@ -135,7 +135,7 @@ describe("a call that finds its round full", () => {
   it.each([
     ["waits, even after three quarters of its timeout", { remainingMs: 150 }, "wait"],
     ["goes to another handler if it can", { hasAlternative: true }, "busy"],
-    ["is refused if it would end too late", { remainingMs: 70 }, "no-capacity"],
+    ["is refused if it would end too late", { remainingMs: 110 }, "no-capacity"],
     ["starts if it has more than twice the timeout", { timeoutMs: 1_700 }, "start"],
   ])("%s", (_, call, verdict) => {
     const script = overloaded();

@@ -89,11 +89,13 @@ export class OverloadPolicy {
     const limit = this.#limit;
     if (limit === undefined || isPatient(call.timeoutMs, limit.timeoutMs)) return "start";
     const { round } = limit;
+    const burstMs = shareOf(limit.timeoutMs, overload.burstShare);
     const isFull = call.isPaced
       ? this.#spentMs(round) >= round.creditMs
-      : round.blockedMs >= shareOf(limit.timeoutMs, overload.burstShare);
-    const isTooLate =
-      call.remainingMs < limit.runMs + shareOf(limit.timeoutMs, overload.spareShare);
+      : round.blockedMs >= burstMs;
+    // A handler that blocks runs only for its own work, but its answer waits for the rest of its burst.
+    const runMs = Math.max(limit.runMs, burstMs / 2);
+    const isTooLate = call.remainingMs < runMs + shareOf(limit.timeoutMs, overload.spareShare);
     // A call can also grow old on the wire, so its age alone is no reason to refuse it.
     if (isTooLate && (isFull || call.hasWaited)) return refuse(round, "no-capacity");
     if (!isFull) {
