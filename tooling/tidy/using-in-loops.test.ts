@@ -15,25 +15,21 @@ function isTriedInLoop(declaration: ts.Node): boolean {
   return false;
 }
 
-it(
-  "no loop catches the error of a block with `using` in the same function",
-  { tags: "slow" },
-  () => {
-    const root = join(import.meta.dirname, "../..");
-    const places: string[] = [];
-    for (const path of globSync("{packages,apps}/*/src/**/*.ts", { cwd: root })) {
-      const text = readFileSync(join(root, path), "utf8");
-      if (path.endsWith(".test.ts") || !text.includes("using ")) continue;
-      const file = ts.createSourceFile(path, text, ts.ScriptTarget.Latest, true);
-      const visit = (node: ts.Node): void => {
-        const isUsing =
-          ts.isVariableDeclarationList(node) && (node.flags & ts.NodeFlags.Using) !== 0;
-        if (isUsing && isTriedInLoop(node)) places.push(`${path}: ${node.getText()}`);
-        ts.forEachChild(node, visit);
-      };
-      visit(file);
-    }
-    expect(places).toEqual([]);
-  },
-  60_000,
-);
+it("no loop catches the error of a block with `using` in the same function", {
+  tags: "slow",
+}, () => {
+  const root = join(import.meta.dirname, "../..");
+  const places: string[] = [];
+  for (const path of globSync("{packages,apps}/*/src/**/*.ts", { cwd: root })) {
+    const text = readFileSync(join(root, path), "utf8");
+    if (path.endsWith(".test.ts") || !text.includes("using ")) continue;
+    const file = ts.createSourceFile(path, text, ts.ScriptTarget.Latest, true);
+    const visit = (node: ts.Node): void => {
+      const isUsing = ts.isVariableDeclarationList(node) && (node.flags & ts.NodeFlags.Using) !== 0;
+      if (isUsing && isTriedInLoop(node)) places.push(`${path}: ${node.getText()}`);
+      ts.forEachChild(node, visit);
+    };
+    visit(file);
+  }
+  expect(places).toEqual([]);
+});

@@ -10,4 +10,4 @@ for (const write of await prepareEveryWrite(node)) {
   if (!outcome?.includes("node.outside")) missed.push(String(write));
 }
 await node.close();
-console.log(JSON.stringify({ missed }));
+process.stdout.write(`${JSON.stringify({ missed })}\n`);
