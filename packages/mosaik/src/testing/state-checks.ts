@@ -192,11 +192,19 @@ class CheckedMachine extends VersionedMachine<unknown, unknown, unknown, unknown
   }
 }
 
-/** True if a result has exactly the fields of the state, with other values, as the result of a reducer has. */
+/** True if a result has exactly the fields of the state, with other values of the same types, as the result of a reducer has. */
 function looksLikeNextState(result: unknown, state: object): boolean {
   if (!isPlainObject(result) || !isPlainObject(state)) return false;
   const fieldsOf = (value: object): string[] => Object.keys(value).sort();
-  return isSameValue(fieldsOf(result), fieldsOf(state)) && !hasSameContent(result, state);
+  if (!isSameValue(fieldsOf(result), fieldsOf(state))) return false;
+  const hasTypesOfState = Object.keys(state).every((key) => mayReplace(result[key], state[key]));
+  return hasTypesOfState && !hasSameContent(result, state);
+}
+
+/** True unless the types differ, as those of a list and of its length do. Any field may be empty. */
+function mayReplace(next: unknown, present: unknown): boolean {
+  const isEmpty = (value: unknown): boolean => value === null || value === undefined;
+  return isEmpty(next) || isEmpty(present) || typeof next === typeof present;
 }
 
 /** Decides which calls are checked. It counts work instead of time, so every run of a test checks the same calls. */

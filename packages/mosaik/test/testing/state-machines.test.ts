@@ -256,6 +256,21 @@ describe("the checks of a plain state", () => {
     await node.close();
   });
 
+  test("accept a result that counts the lists of the state under their names", async () => {
+    const Seats = defineMachine("seats", {
+      initial: () => ({ taken: ["ann"], waiting: [] as string[] }),
+      apply: {
+        book: ({ taken, waiting }, guest: string) => {
+          if (!taken.includes(guest)) taken.push(guest);
+          return { taken: taken.length, waiting: waiting.length };
+        },
+      },
+    });
+    const { node, group } = await startAlone(Seats);
+    expect(await group.execute("book", "ann")).toEqual({ taken: 1, waiting: 0 });
+    await node.close();
+  });
+
   test("cover every command while the state is small", { tags: "slow" }, async () => {
     const failure = nextUnhandled();
     const { node, group } = await startAlone(Shop);
