@@ -77,9 +77,9 @@ export const overload = {
   recentCalls: 16,
   /** The answer of a call that has used less of its timeout is taken to leave in time, which saves measuring it. */
   promptShare: 1 / 4,
-  /** The most work that starts at once. With less, the process would idle more while these calls await a query. */
+  /** The work that starts at once whatever the deadlines are. A long queue starts two bursts at a time. */
   burstShare: 1 / 6,
-  /** The time that a waiting call needs beyond an average run, because its answer leaves with the last of its burst. */
+  /** The time that is left for errors in the estimate of when a call ends. */
   spareShare: 1 / 8,
   /** The time between two rounds of starts. */
   roundShare: 1 / 30,
@@ -87,8 +87,6 @@ export const overload = {
   timeoutMsMin: 100,
   /** After this many rounds with a short queue, which take two timeouts, the limit ends. */
   calmRounds: 60,
-  /** The time after which the measured work of a call has lost most of its weight. */
-  workMemoryShare: 1 / 4,
 } as const;
 
 /** For this share of its timeout, a call looks for a handler that can start it at once. Then it waits at one of them. */

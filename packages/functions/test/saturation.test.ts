@@ -161,20 +161,25 @@ describe.each(seeds)("a handler that computes after an await (seed %i)", (seed) 
     { tags: "slow" },
     () =>
       run(async (cluster) => {
-        const { server, functions, offer, heavy } = await start(cluster);
-        await (await offer(3 * capacity, 8, heavy)).outcomes;
+        const { server, functions, offer } = await start(cluster);
         const spare = await cluster.node();
         spare.functions.serve(Heavy, () => {});
         await functions.call(Heavy, undefined, { peers: ({ peer }) => peer === spare.peer });
-        const prefer = ({ peer }: { peer: string }) => (peer === server.node.peer ? 0 : 1);
+        const isServer = ({ peer }: { peer: string }) => peer === server.node.peer;
+        // These calls have no other handler, so they fill the queue of the server.
+        const load = () =>
+          outcomeOf(functions.callAll(Heavy, undefined, { timeoutMs, peers: isServer }));
+        await offer(3 * capacity, 12, load);
+        const lasting = offer(3 * capacity, 2, load);
+        const prefer = (info: { peer: string }) => (isServer(info) ? 0 : 1);
         const startedAt = cluster.world.elapsedMs;
         const calls = Array.from({ length: capacity }, () =>
           functions.call(Heavy, undefined, { timeoutMs, prefer }),
         );
         await Promise.all(calls);
-        const tookMs = cluster.world.elapsedMs - startedAt;
-        expect(tookMs).toBeGreaterThan(200);
-        expect(tookMs).toBeLessThan(600);
+        // They have waited for one turn of the server at most, whereas its queue takes more than half of the timeout.
+        expect(cluster.world.elapsedMs - startedAt).toBeLessThan(0.4 * timeoutMs);
+        await (await lasting).outcomes;
       }),
   );
 

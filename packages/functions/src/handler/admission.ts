@@ -83,7 +83,7 @@ export class Admission implements Disposable {
 
   #beginRound(): void {
     this.#isInRound = false;
-    this.#policy.nextRound(this.#clock.monotonic());
+    this.#policy.nextRound();
     this.#schedule();
     this.#resume();
   }

@@ -22,14 +22,15 @@ class Script {
     return this.policy.admit({ ...fresh, isPaced: true, ...call }, this.now);
   }
 
-  /** Lets fresh calls ask, and returns how many of them start. */
-  starts(calls: number): number {
-    return Array.from({ length: calls }, () => this.ask()).filter((one) => one === "start").length;
+  /** Lets calls ask, and returns how many of them start. */
+  starts(calls: number, call: Partial<Applicant> = {}): number {
+    const verdicts = Array.from({ length: calls }, () => this.ask(call));
+    return verdicts.filter((one) => one === "start").length;
   }
 
   nextRound(afterMs: number): void {
     this.now += afterMs;
-    this.policy.nextRound(this.now);
+    this.policy.nextRound();
   }
 
   get isLimited(): boolean {
@@ -42,6 +43,7 @@ function overloaded(workMs = 30): Script {
   const script = new Script();
   script.end(40, 0, workMs);
   script.policy.endTurn(script.now);
+  script.nextRound(0);
   return script;
 }
 
@@ -97,13 +99,35 @@ describe("the limit", () => {
 });
 
 describe("a round", () => {
-  it("starts as many calls as can compute in its time, and after a stall only a burst", () => {
+  it("adds to an urgent call only what can compute in its time, and after a stall a burst", () => {
     const script = overloaded();
+    script.ask({ remainingMs: 100 });
     const starts = [0, 20, 20, 20, 20, 5_000].map((ms) => {
       script.nextRound(ms);
       return script.starts(50);
     });
-    expect(starts).toEqual([4, 1, 0, 1, 1, 4]);
+    expect(starts).toEqual([3, 1, 0, 1, 1, 4]);
+  });
+
+  it("starts more than a burst, as long as all of its calls can end in time", () => {
+    expect(overloaded().starts(50)).toBe(17);
+  });
+
+  it("starts no more than its oldest call can wait for, until the answers have left", () => {
+    const script = overloaded();
+    script.ask({ remainingMs: 290 });
+    expect(script.starts(50)).toBe(6);
+    script.end(7, 80, 30);
+    script.policy.endTurn(script.now);
+    script.nextRound(0);
+    expect(script.starts(50)).toBeGreaterThanOrEqual(17);
+  });
+
+  it("starts no more because cheap calls end at once", () => {
+    const script = overloaded();
+    script.ask({ remainingMs: 290 });
+    script.end(100, timeoutMs, 0, script.now);
+    expect(script.starts(50)).toBe(6);
   });
 
   it("starts all calls that only wait, even after a stall between two of their ends", () => {
@@ -118,28 +142,42 @@ describe("a round", () => {
 
   it("starts calls that are not paced, until handlers have blocked for a whole burst", () => {
     const script = overloaded();
-    script.starts(4);
+    script.starts(50, { remainingMs: 300 });
     expect(script.ask({ isPaced: false })).toBe("start");
     script.policy.block(101);
     expect(script.ask({ isPaced: false })).toBe("wait");
   });
 
-  it("starts an old call if it has room, unless that call has waited", () => {
+  it("starts an old call only if no work is pending, and that call has not waited", () => {
     const script = overloaded();
-    expect(script.ask({ remainingMs: 50 })).toBe("start");
     expect(script.ask({ remainingMs: 50, hasWaited: true })).toBe("no-capacity");
+    expect(script.ask({ remainingMs: 50 })).toBe("start");
+    expect(script.ask({ remainingMs: 50 })).toBe("no-capacity");
+  });
+});
+
+describe("a call that has waited for three fifths of its timeout", () => {
+  it.each([
+    ["starts if few calls wait behind it", 3, "start"],
+    ["is refused if it would leave a long queue less than two bursts", 30, "no-capacity"],
+  ])("%s", (_, waiting, verdict) => {
+    const script = overloaded();
+    script.starts(4, { remainingMs: 200 });
+    expect(script.starts(waiting)).toBe(0);
+    script.nextRound(360);
+    expect(script.ask({ remainingMs: 240, hasWaited: true })).toBe(verdict);
   });
 });
 
 describe("a call that finds its round full", () => {
   it.each([
-    ["waits, even after three quarters of its timeout", { remainingMs: 150 }, "wait"],
+    ["waits if it outlasts the pending work", { remainingMs: 200 }, "wait"],
     ["goes to another handler if it can", { hasAlternative: true }, "busy"],
-    ["is refused if it would end too late", { remainingMs: 110 }, "no-capacity"],
+    ["is refused if it would end too late", { remainingMs: 190 }, "no-capacity"],
     ["starts if it has more than twice the timeout", { timeoutMs: 1_700 }, "start"],
   ])("%s", (_, call, verdict) => {
     const script = overloaded();
-    script.starts(4);
+    script.starts(4, { remainingMs: 200 });
     expect(script.ask(call)).toBe(verdict);
   });
 
@@ -148,6 +186,7 @@ describe("a call that finds its round full", () => {
     const invokedAt = script.now;
     script.now += 300;
     script.end(60, 100, 0, invokedAt);
+    script.ask({ remainingMs: 200 });
     script.policy.block(101);
     expect(script.ask({ remainingMs: 450 })).toBe("wait");
     expect(script.ask({ remainingMs: 350 })).toBe("no-capacity");

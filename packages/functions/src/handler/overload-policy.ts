@@ -25,17 +25,22 @@ interface Limit {
   readonly since: number;
   /** The average timeout of the calls that have missed their deadlines. */
   timeoutMs: number;
-  /** The average time for which the calls have run that were started under this limit. */
-  runMs: number;
+  /** The average time from the start of a call to the turn in which it ends, such as the time of its query. */
+  leadMs: number;
+  /** The time by which the process should have computed all calls that have started. */
+  computedAt: number;
+  /** The earliest deadline of the calls that have started since a typical call last ended. */
+  dueAt: number;
   /** How many rounds in a row have had a short queue. */
   calmRounds: number;
   round: Round;
 }
 
 interface Round {
-  readonly startedAt: number;
-  /** The work that it may start. It is negative if earlier rounds have started too much. */
-  readonly creditMs: number;
+  /** The estimated work of a call. It is fixed for the round, because cheap calls end first and would lower it. */
+  readonly callMs: number;
+  /** How many calls have waited for this round, and have not asked again yet. */
+  queued: number;
   /** The time for which its handlers have blocked the process before their first `await`. */
   blockedMs: number;
   started: number;
@@ -48,11 +53,11 @@ interface Round {
  * on callers who are about to give up.
  *
  * 1. All calls start at once until most of the recent calls have missed their deadlines.
- * 2. From then on, calls start in rounds, and only as fast as the process can compute them. This is
- *    a token bucket of work, so a stall earns no more than one burst. Running calls are not limited,
- *    so a call that hangs or waits for another call uses up nothing.
- * 3. The other calls wait in the order of their arrival, and are refused only once they could no
- *    longer end in time. A client with a fixed number of calls in flight therefore loses none.
+ * 2. From then on, a call starts if less than a burst of work is pending, or if it and the calls
+ *    before it can all end in time. Pending work is an estimate that shrinks as time passes, so a
+ *    call that hangs or waits for another call uses up nothing.
+ * 3. The other calls wait in the order of their arrival, and ask again in each round. They are
+ *    refused only once they could no longer end in time.
  * 4. The limit ends when the queue has stayed short.
  *
  * A timeout says nothing about calls with more than twice that timeout, so a hasty caller cannot
@@ -61,10 +66,10 @@ interface Round {
 export class OverloadPolicy {
   /** Moving averages over the recent calls, in which a call that has met its deadline counts as 0. */
   readonly #missed = { share: 0, timeoutMs: 0 };
-  /** The recent calls and the time that they have computed. Both fade as time passes. */
+  /** The recent calls and the time that they have computed. Both lose most of their weight within a timeout. */
   readonly #work = { calls: 0, ms: 0, at: Number.NEGATIVE_INFINITY };
-  /** When the last call of this turn of the event loop ended. */
-  #lastEndAt: number | undefined;
+  /** When the first and the last call of this turn of the event loop ended, and by when their answers must leave. */
+  #ends: { readonly firstAt: number; lastAt: number; dueAt: number } | undefined;
   /** The answers of this turn. They leave at its end, so they can still miss their deadlines. */
   #unsent: { readonly deadline: number; readonly timeoutMs: number }[] = [];
   #limit: Limit | undefined;
@@ -76,7 +81,7 @@ export class OverloadPolicy {
 
   /** True if {@link endTurn} must be called at the end of this turn of the event loop. */
   get awaitsTurnEnd(): boolean {
-    return this.#lastEndAt !== undefined;
+    return this.#ends !== undefined;
   }
 
   /** Decides about a call, and counts it for this round. */
@@ -90,15 +95,27 @@ export class OverloadPolicy {
     if (limit === undefined || isPatient(call.timeoutMs, limit.timeoutMs)) return "start";
     const { round } = limit;
     const burstMs = shareOf(limit.timeoutMs, overload.burstShare);
-    const isFull = call.isPaced
-      ? this.#spentMs(round) >= round.creditMs
-      : round.blockedMs >= burstMs;
-    // A handler that blocks runs only for its own work, but its answer waits for the rest of its burst.
-    const runMs = Math.max(limit.runMs, burstMs / 2);
-    const isTooLate = call.remainingMs < runMs + shareOf(limit.timeoutMs, overload.spareShare);
-    // A call can also grow old on the wire, so its age alone is no reason to refuse it.
-    if (isTooLate && (isFull || call.hasWaited)) return refuse(round, "no-capacity");
-    if (!isFull) {
+    const marginMs = limit.leadMs + shareOf(limit.timeoutMs, overload.spareShare);
+    const pendingMs = Math.max(0, limit.computedAt - now);
+    const computedAt = now + pendingMs + round.callMs;
+    const dueAt = Math.min(limit.dueAt, now + call.remainingMs);
+    const isNext = round.waiting === 0;
+    const isBlocking = round.blockedMs >= burstMs;
+    const isInBurst = !isBlocking && (!call.isPaced || (isNext && pendingMs < burstMs));
+    // A handler that blocks also holds up the answers of this turn.
+    const latestAt = isBlocking ? Math.min(dueAt, this.#ends?.dueAt ?? dueAt) : dueAt;
+    const isInTime = isNext && computedAt + marginMs <= latestAt;
+    const hasRoom = isInBurst || isInTime;
+    if (call.hasWaited) round.queued = Math.max(0, round.queued - 1);
+    // Its answer also waits for the calls that start after it. If it left them no time, the process would idle during their queries.
+    const followersMs = Math.min(round.queued * round.callMs, 2 * burstMs);
+    const isTooLate = call.remainingMs < marginMs + Math.max(pendingMs, followersMs);
+    // A call can also grow old on the wire, so an idle function starts it however old it is.
+    const isIdle = hasRoom && pendingMs === 0 && !call.hasWaited;
+    if (isTooLate && !isIdle) return refuse(round, "no-capacity");
+    if (hasRoom) {
+      limit.computedAt = computedAt;
+      limit.dueAt = dueAt;
       round.started++;
       return "start";
     }
@@ -117,9 +134,17 @@ export class OverloadPolicy {
     const limit = this.#limit;
     if (limit === undefined && remainingMs >= (1 - overload.promptShare) * timeoutMs)
       return this.#count(undefined);
-    this.#measureWork(limit?.timeoutMs ?? timeoutMs, now);
-    if (limit && invokedAt >= limit.since && !isPatient(timeoutMs, limit.timeoutMs))
-      limit.runMs = average(limit.runMs, Math.min(now - invokedAt, timeoutMs));
+    this.#ends ??= { firstAt: now, lastAt: now, dueAt: Number.POSITIVE_INFINITY };
+    this.#recordWork(now - this.#ends.lastAt, limit?.timeoutMs ?? timeoutMs, now);
+    this.#ends.lastAt = now;
+    this.#ends.dueAt = Math.min(this.#ends.dueAt, now + remainingMs);
+    // A call that ends at once, such as a cache hit, says nothing about the calls that compute.
+    const isTypical = limit !== undefined && now - invokedAt >= limit.round.callMs / 2;
+    if (isTypical) limit.dueAt = Number.POSITIVE_INFINITY;
+    if (isTypical && invokedAt >= limit.since && !isPatient(timeoutMs, limit.timeoutMs)) {
+      const leadMs = Math.max(0, this.#ends.firstAt - invokedAt);
+      limit.leadMs = average(limit.leadMs, Math.min(leadMs, timeoutMs));
+    }
     // Timers may fire up to a millisecond early.
     if (remainingMs <= 1) this.miss(timeoutMs, now);
     else this.#unsent.push({ deadline: now + remainingMs, timeoutMs });
@@ -136,9 +161,15 @@ export class OverloadPolicy {
     this.#count(timeoutMs);
     const missed = this.#missed;
     if (missed.share <= 1 / 2) return;
-    const averageMs = missed.timeoutMs / missed.share;
-    const round = newRound(now, shareOf(averageMs, overload.burstShare));
-    this.#limit = { since: now, timeoutMs: averageMs, runMs: 0, calmRounds: 0, round };
+    this.#limit = {
+      since: now,
+      timeoutMs: missed.timeoutMs / missed.share,
+      leadMs: 0,
+      computedAt: now,
+      dueAt: Number.POSITIVE_INFINITY,
+      calmRounds: 0,
+      round: this.#newRound(0),
+    };
   }
 
   /** Records that a turn of the event loop has ended, and its answers have left. */
@@ -148,28 +179,26 @@ export class OverloadPolicy {
       else this.#count(undefined);
     }
     this.#unsent = [];
-    this.#lastEndAt = undefined;
+    this.#ends = undefined;
   }
 
   /** Begins the next round or ends the limit. All waiting calls must then ask again, in their order. */
-  nextRound(now: number): void {
+  nextRound(): void {
     const limit = this.#limit;
     if (limit === undefined) return;
-    const { startedAt, creditMs, started, waiting, hasRefused } = limit.round;
+    const { started, waiting, hasRefused } = limit.round;
     limit.calmRounds = hasRefused || waiting > started ? 0 : limit.calmRounds + 1;
-    const burstMs = shareOf(limit.timeoutMs, overload.burstShare);
-    const leftMs = Math.max(-burstMs, creditMs - this.#spentMs(limit.round));
-    limit.round = newRound(now, Math.min(burstMs, leftMs + now - startedAt));
+    limit.round = this.#newRound(waiting);
     if (limit.calmRounds < overload.calmRounds) return;
     this.#limit = undefined;
     this.#missed.share = 0;
     this.#missed.timeoutMs = 0;
   }
 
-  /** The work that a round has started. What its calls compute after an `await` is estimated from earlier calls. */
-  #spentMs({ blockedMs, started }: Round): number {
+  #newRound(queued: number): Round {
     const { calls, ms } = this.#work;
-    return Math.max(blockedMs, calls === 0 ? 0 : (started * ms) / calls);
+    const callMs = calls === 0 ? 0 : ms / calls;
+    return { callMs, queued, blockedMs: 0, started: 0, waiting: 0, hasRefused: false };
   }
 
   /** Counts a call with the timeout that it has missed, if any. */
@@ -183,20 +212,15 @@ export class OverloadPolicy {
    * Takes the time between two ends in one turn for the work of the later call. Calls that compute
    * end one after the other, whereas cheap calls that other work has held up end all at once.
    */
-  #measureWork(timeoutMs: number, now: number): void {
+  #recordWork(sinceLastEndMs: number, timeoutMs: number, now: number): void {
     const work = this.#work;
     // Other work can stall the process between two ends, and must not count for more than one burst.
-    const ms = Math.min(now - (this.#lastEndAt ?? now), shareOf(timeoutMs, overload.burstShare));
-    const kept = Math.exp((work.at - now) / shareOf(timeoutMs, overload.workMemoryShare));
+    const ms = Math.min(sinceLastEndMs, shareOf(timeoutMs, overload.burstShare));
+    const kept = Math.exp((work.at - now) / Math.max(timeoutMs, overload.timeoutMsMin));
     work.calls = kept * work.calls + 1;
     work.ms = kept * work.ms + ms;
     work.at = now;
-    this.#lastEndAt = now;
   }
-}
-
-function newRound(startedAt: number, creditMs: number): Round {
-  return { startedAt, creditMs, blockedMs: 0, started: 0, waiting: 0, hasRefused: false };
 }
 
 function refuse(round: Round, verdict: Verdict): Verdict {

@@ -5,10 +5,19 @@ import type { Outcome, Renderers } from "./renderers.ts";
 /** How many calls have had each outcome. */
 export type Tally = Record<Outcome, number>;
 
+interface PoolOptions {
+  /** The number of the call whose query outlasts its timeout. */
+  readonly slowCall?: number;
+  /** The calls that begin within this many timeouts are not counted. */
+  readonly warmUp?: number;
+}
+
 /** The ways in which applications call a function. */
 export class Clients {
   /** How many calls all handlers together compute within a timeout. */
   readonly capacity: number;
+  /** How many calls a pool keeps in flight. */
+  readonly poolSize: number;
   readonly #sim: Simulation;
   readonly #plan: Plan;
   readonly #renderers: Renderers;
@@ -20,43 +29,50 @@ export class Clients {
     this.#plan = plan;
     this.#renderers = renderers;
     this.#dice = dice;
+    this.poolSize = plan.handlers * this.#callsIn(plan.poolShare);
   }
 
-  /** Keeps a fixed number of calls in flight. The query of the call with the number `slowCall` outlasts its timeout. */
-  async pool(share: number, timeouts: number, slowCall?: number): Promise<Tally> {
+  /** Keeps a fixed number of calls in flight, until it has made as many as the handlers compute in `timeouts`. */
+  async pool(timeouts: number, { slowCall, warmUp = 0 }: PoolOptions = {}): Promise<Tally> {
+    const { timeoutMs, queryMs } = this.#plan;
+    const countsFrom = this.#sim.now + warmUp * timeoutMs;
     const outcomes: Outcome[] = [];
     let next = 0;
     const loop = async (): Promise<void> => {
+      while (this.#sim.now < countsFrom) await this.#renderers.render();
       while (next < timeouts * this.capacity) {
-        const queryMs = next++ === slowCall ? 1.1 * this.#plan.timeoutMs : undefined;
-        outcomes.push(await this.#renderers.render(queryMs));
+        const query = next++ === slowCall ? 1.1 * timeoutMs : queryMs;
+        outcomes.push(await this.#renderers.render({ query }));
       }
     };
-    await Promise.all(Array.from({ length: this.#callsIn(share) }, loop));
+    await Promise.all(Array.from({ length: this.poolSize }, loop));
     return tallyOf(outcomes);
   }
 
-  /** Makes as many calls at once as take this share of their timeout. */
+  /** Makes as many calls at once at the first handler as take this share of their timeout. */
   async batch(share: number): Promise<Tally> {
-    const calls = Array.from({ length: this.#callsIn(share) }, () => this.#renderers.render());
-    return tallyOf(await Promise.all(calls));
+    const render = (): Promise<Outcome> => this.#renderers.render({ isPinned: true });
+    return tallyOf(await Promise.all(Array.from({ length: this.#callsIn(share) }, render)));
   }
 
-  /** Begins calls at random times, whether or not the earlier calls have ended. It resolves when the last has begun. */
+  /** Begins calls at random times, whether or not the earlier calls have ended. It resolves when the last has begun. Cached calls are not counted. */
   async offer(load: number, timeouts: number): Promise<{ readonly tally: Promise<Tally> }> {
     const calls: Promise<Outcome>[] = [];
     const endsAt = this.#sim.now + timeouts * this.#plan.timeoutMs;
-    const gapMs = this.#plan.timeoutMs / this.capacity / load;
+    const { timeoutMs, cachedShare } = this.#plan;
+    const gapMs = ((1 - cachedShare) * timeoutMs) / this.capacity / load;
     while (this.#sim.now < endsAt) {
-      calls.push(this.#renderers.render());
+      if (this.#dice.chance(cachedShare)) void this.#renderers.render({ query: "cached" });
+      else calls.push(this.#renderers.render());
       await this.#sim.sleep(2 * this.#dice.next() * gapMs);
     }
     return { tally: Promise.all(calls).then(tallyOf) };
   }
 
-  /** How many calls take this share of their timeout, if they are made at once. */
+  /** How many calls take this share of their timeout, if they are made at once at one handler. */
   #callsIn(share: number): number {
-    return Math.round((share - this.#plan.queryMs / this.#plan.timeoutMs) * this.capacity);
+    const { timeoutMs, queryMs, callsPerTimeout } = this.#plan;
+    return Math.round((share - queryMs / timeoutMs) * callsPerTimeout);
   }
 }
 

@@ -4,8 +4,17 @@ import { defineFunction } from "../../../src/index.ts";
 import { only } from "../fleet.ts";
 import type { Plan } from "./plan.ts";
 
-/** Its input is how long its query takes, in milliseconds. */
-const Render = defineFunction<number, void>("render");
+/** How long the query of a call takes in milliseconds, unless a cache answers the call at once. */
+type Query = number | "cached";
+
+const Render = defineFunction<Query, void>("render");
+
+/** How a call differs from the others. */
+export interface RenderOptions {
+  readonly query?: Query;
+  /** True if only the first handler may get it. */
+  readonly isPinned?: boolean;
+}
 
 export type Outcome = "answered" | "refused" | "missed";
 
@@ -38,10 +47,11 @@ export class Renderers {
   }
 
   /** Makes a call from the next caller. */
-  async render(queryMs: number = this.#plan.queryMs): Promise<Outcome> {
+  async render({ query = this.#plan.queryMs, isPinned }: RenderOptions = {}): Promise<Outcome> {
     const { node } = processOf(this.#callers[this.#calls++ % this.#callers.length]);
+    const route = isPinned ? { peers: only(processOf(this.#handlers[0])) } : {};
     try {
-      await node.functions.call(Render, queryMs, { timeoutMs: this.#plan.timeoutMs });
+      await node.functions.call(Render, query, { timeoutMs: this.#plan.timeoutMs, ...route });
       return "answered";
     } catch (error) {
       if (!isMosaikError(error)) throw error;
@@ -56,8 +66,9 @@ export class Renderers {
     let busyUntil = 0;
     let computing = 0;
     let pause: Disposable | undefined;
-    process.node.functions.serve(Render, async (queryMs) => {
-      await sim.sleep(queryMs);
+    process.node.functions.serve(Render, async (query) => {
+      if (query === "cached") return;
+      await sim.sleep(query);
       busyUntil = Math.max(sim.now, busyUntil) + timeoutMs / callsPerTimeout;
       if (computing++ === 0) pause = process.pause();
       await sim.sleep(busyUntil - sim.now);

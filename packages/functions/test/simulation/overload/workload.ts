@@ -4,8 +4,21 @@ import { type Plan, planOf } from "./plan.ts";
 import { plantedBugs } from "./planted-bugs.ts";
 import { Renderers } from "./renderers.ts";
 
-/** While starts are limited, calls that take more of their timeout can be refused, because the last of them waits for all others. */
-const limitedShareMax = 2 / 3;
+/**
+ * How many calls a pool may lose while it gets back into step, as a multiple of its size. The answers of a turn leave
+ * together, so a call that is out of step can wait for two turns, and all calls can go to one handler.
+ */
+function lostPoolsMax({ handlers, poolShare }: Plan): number {
+  const longestTurn = handlers * poolShare;
+  if (2 * longestTurn <= 1) return 0;
+  if (longestTurn <= 1) return 1;
+  return 3; // 489184b8b, which limits no starts, loses up to 3.7 after a slow call, and up to 9 after a spike
+}
+
+/** Cached calls blur the estimate of the work, which a long query makes costly. 489184b8b stays below both figures. */
+function goodputMin({ cachedShare, queryMs, timeoutMs }: Plan): number {
+  return cachedShare > 0 && queryMs >= timeoutMs / 20 ? 0.5 : 0.7;
+}
 
 /** A function that computes after an `await` meets a slow call and a spike, beside clients with bounded pools. */
 export const overload: Workload<Plan> = {
@@ -17,35 +30,43 @@ export const overload: Workload<Plan> = {
     const renderers = new Renderers(sim, plan);
     const clients = new Clients(sim, plan, renderers, dice);
     const { capacity } = clients;
+    const outOfStepMax = lostPoolsMax(plan) * clients.poolSize;
 
-    function expectAnswers(client: string, tally: Tally, missedMax = 0): void {
+    function expectAnswers(client: string, tally: Tally, lostMax = 0): void {
       const text = JSON.stringify(tally);
       sim.trace(`${client}: ${text}`);
       sim.count("poolCalls", tally.answered);
-      if (tally.refused > 0 || tally.missed > missedMax)
-        sim.violation(`${client} has lost calls: ${text}`);
+      if (tally.refused + tally.missed > lostMax)
+        sim.violation(`${client} has lost more than ${lostMax} calls: ${text}`);
     }
 
     async function slowCall(): Promise<void> {
-      // A pool that runs in step can go to one handler as a whole.
-      const tally = await clients.pool(
-        plan.poolShare / plan.handlers,
-        8,
-        dice.between(0, capacity),
-      );
-      // The place of the slow call is out of step afterwards, so its next calls can wait for two long turns.
-      expectAnswers("a pool with one slow call", tally, plan.poolShare > 0.5 ? 8 : 1);
+      const tally = await clients.pool(8, { slowCall: dice.between(0, capacity) });
+      expectAnswers("a pool with one slow call", tally, 1 + outOfStepMax);
     }
 
     async function spike(): Promise<void> {
-      await clients.offer(plan.spike, 10);
-      const { tally } = await clients.offer(plan.spike, 5);
+      await clients.offer(plan.spike, 8);
+      const { tally } = await clients.offer(plan.spike, 8);
+      const pool = plan.poolMeetsSpike ? clients.pool(6, { warmUp: 2 }) : undefined;
       await clients.offer(plan.spike, 1);
+      await sim.sleep(plan.timeoutMs);
       const { answered, refused } = await tally;
-      const goodput = answered / 5 / capacity;
+      const goodput = answered / 8 / capacity;
       sim.trace(`the goodput is ${goodput}`);
       sim.count("refusals", refused);
-      if (goodput < 0.7) sim.violation(`a spike has left a goodput of only ${goodput}`);
+      if (goodput < goodputMin(plan))
+        sim.violation(`a spike has left a goodput of only ${goodput}`);
+      const isInStep = plan.handlers === 1 && !plan.poolMeetsSpike;
+      const after = await (pool ?? clients.pool(6));
+      expectAnswers("a pool after a spike", after, isInStep ? 0 : outOfStepMax);
+    }
+
+    /** The first batch shows what a call costs. A function that still had its limit would refuse a part of the second. */
+    async function calm(): Promise<void> {
+      await (await clients.offer(0.3, 4)).tally;
+      for (const share of [0.75, 0.95])
+        expectAnswers("a batch after a calm", await clients.batch(share));
     }
 
     return {
@@ -55,13 +76,9 @@ export const overload: Workload<Plan> = {
         await sim.sleep(plan.timeoutMs);
         await spike();
         await sim.sleep(plan.timeoutMs);
-        const share = Math.min(plan.poolShare, limitedShareMax);
-        expectAnswers("a pool after a spike", await clients.pool(share, 6));
         for (let left = 3; left > 0; left--)
-          expectAnswers("a batch after a spike", await clients.batch(share));
-        await (await clients.offer(0.3, 3)).tally;
-        // Only a function without a limit answers all of these.
-        expectAnswers("a batch after a calm", await clients.batch(0.9));
+          expectAnswers("a batch after a spike", await clients.batch(plan.poolShare));
+        await calm();
       },
       settle: async () => {},
       check: () => [],
