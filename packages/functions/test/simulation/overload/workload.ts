@@ -62,10 +62,10 @@ export const overload: Workload<Plan> = {
       expectAnswers("a pool after a spike", after, isInStep ? 0 : outOfStepMax);
     }
 
-    /** The first batch shows what a call costs. A function that still had its limit would refuse a part of the second. */
+    /** The first batches show what a call costs. A function that still had its limit would refuse a part of the last. */
     async function calm(): Promise<void> {
       await (await clients.offer(0.3, 4)).tally;
-      for (const share of [0.75, 0.95])
+      for (const share of [0.75, 0.75, 0.75, 0.95])
         expectAnswers("a batch after a calm", await clients.batch(share));
     }
 
