@@ -214,3 +214,22 @@ test("each callback runs in the asynchronous context of its own call", () =>
     tenant.disable();
     expect(results).toEqual(["1", "12", "123"]);
   }));
+
+test("a batch that has timed out runs no callback when its read is answered", () =>
+  inCluster(async (cluster) => {
+    const server = await cluster.dataNode({ founders: 1 });
+    const texts = await (await cluster.client()).open(Texts);
+    await texts.set("a", "old");
+    const first = texts.update("a", String);
+    const hasty = texts.update("a", append("1"), { timeoutMs: 100 });
+    const change = vi.fn(append("2"));
+    const patient = texts.update("a", change);
+    await first;
+    cluster.pause(server); // before the read of the second batch arrives
+    void texts.set("a", "new");
+    await expect(hasty).rejects.toMatchObject({ code: "TIMEOUT" });
+    await cluster.sleep(50);
+    cluster.resume(server);
+    expect(await patient).toBe("new2");
+    expect(change.mock.calls).toEqual([["new"]]);
+  }));

@@ -119,6 +119,8 @@ export class UpdateLine {
       } catch (error) {
         this.#failed(batch, error);
       }
+      // An attempt that has timed out may still get its read, and must not run the updates of the next batch.
+      members.clear();
     }
     this.#batch = undefined;
     this.#emptied();
