@@ -17,12 +17,23 @@ const release = "tooling/release/{,!(frozen)/**/}*.integration.test.ts";
 const isolated = [
   "{apps,examples,tooling}/**/*.integration.test.ts",
   "packages/cli/src/inspector/serve.integration.test.ts",
-  // It expects that no node is ever slow, and three of them run in its own process.
-  "packages/cli/test/story/story.integration.test.ts",
   "packages/mosaik/test/host.integration.test.ts",
   "packages/mosaik/test/lifecycle/{logs,shared-node}.integration.test.ts",
   "packages/transport/test/**/{flood,hostile,libp2p,log,network}.integration.test.ts",
 ];
+/** These need a whole processor each. */
+const demanding = [
+  // The demo keeps a dozen processes busy, which would starve the other tests.
+  "apps/demo-cluster/test/*.integration.test.ts",
+  // It expects that no node is ever slow, and three of them run in its own process.
+  "packages/cli/test/story/story.integration.test.ts",
+];
+/** The other integration tests wait for leases and elections for half of their time, so two share a processor. */
+const overlapping = {
+  execArgv,
+  maxWorkers: 2 * availableParallelism(), // Vitest 5.1 would cut "200%" down to "100%"
+  sequence: { groupOrder: 1 },
+};
 
 /** The tests that drive or run in Chromium have `tooling/config/vitest.browser.config.ts`. */
 const browser = "**/test/browser/**";
@@ -60,18 +71,21 @@ export default defineConfig({
       project({
         name: "integration-shared",
         include: [integration],
-        exclude: isolated,
+        exclude: [...isolated, ...demanding],
         setupFiles: ["packages/transport/test/reset-log.ts"],
-        execArgv,
-        // They wait for leases and elections for half of their time. Vitest 5.1 would cut "200%" down to "100%".
-        maxWorkers: 2 * availableParallelism(),
-        sequence: { groupOrder: 1 },
+        ...overlapping,
       }),
       project({
         name: "integration-isolated",
         isolate: true,
         include: isolated,
-        exclude: [release],
+        exclude: [release, ...demanding],
+        ...overlapping,
+      }),
+      project({
+        name: "integration-demanding",
+        isolate: true,
+        include: demanding,
         execArgv,
         sequence: { groupOrder: 2 },
       }),

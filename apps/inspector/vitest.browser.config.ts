@@ -2,7 +2,7 @@ import { mergeConfig } from "vitest/config";
 import shared from "../../tooling/config/vitest.shared.ts";
 import { execArgv } from "../../tooling/config/workers.ts";
 
-/** Tests that drive pages in a real Chromium from Node: two files at a time, each worker with its own browser. */
+/** Tests that drive pages in a real Chromium from Node: three files at a time, each worker with its own browser. */
 export default mergeConfig(shared, {
   test: {
     name: "inspector",
@@ -12,7 +12,7 @@ export default mergeConfig(shared, {
     expect: { poll: { timeout: 60_000 } },
     globalSetup: ["test/browser/global-setup.ts"],
     execArgv,
-    maxWorkers: 2,
+    maxWorkers: 3,
     sequence: { groupOrder: 2 }, // after the tests within pages
   },
 });
