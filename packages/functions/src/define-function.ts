@@ -239,7 +239,7 @@ export interface FunctionOptions<
    * **This is not a lock: a key can run on two handlers at the same time.** When a handler joins,
    * leaves, is full or cannot be reached, new calls go to another handler while earlier calls are
    * still running. A single handler also runs the calls of a key concurrently. For exclusive work,
-   * use `node.elect`, or a consumer group of a stream with `partitionBy`.
+   * use `node.lead`, or a consumer group of a stream with `partitionBy`.
    *
    * A lock beside `shardBy` cannot protect state in memory, because the calls move to a new handler while the old
    * handler keeps the lock. Consecutive failures with the same key move only that key.

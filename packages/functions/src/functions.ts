@@ -164,7 +164,7 @@ export class Functions {
    * Serves a function on this node, and runs `handler` for each call. Any number of nodes can serve
    * the same function.
    *
-   * If the function of `group.lead` or `node.elect` calls this, the served function closes with that
+   * If the function of `group.lead` or `node.lead` calls this, the served function closes with that
    * leadership, and callers leave it as soon as they know that a later leader serves the function.
    *
    * Callers compare only the leaders of the same group or election, and a group that was founded again, recovered or

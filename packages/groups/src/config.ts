@@ -343,11 +343,14 @@ export const failingLeader = { throws: 3, forMs: 30_000, resetAfterMs: 300_000 }
 /** How long a reluctant leader waits after a failed hand-over, in milliseconds, because each attempt stops writes. */
 export const reluctantRetryMs = 30_000;
 
-/**
- * How long a planned hand-over waits for a function of `lead` and its handlers to end, in milliseconds. A new leader
- * waits as long for an earlier run before it gives way.
- */
+/** How long a planned hand-over waits for a function of `lead` and its handlers to end, in milliseconds. */
 export const leadStopMs = 5_000;
+
+/**
+ * How long a leader waits for an earlier run of `lead` that hangs, before its first attempts to give way and before each
+ * later one, in milliseconds. Each attempt stops the group's other functions, and the run may hang on all members.
+ */
+export const hungLeaderWaitsMs = { first: [5_000, 300_000], later: 3_600_000 } as const;
 
 /** First and longest pause between attempts to open a storage that failed, ms. */
 export const reopenBackoff = { firstMs: 1_000, longestMs: 30_000 } as const;

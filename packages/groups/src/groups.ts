@@ -256,7 +256,6 @@ export interface GroupAlarm {
     | "low-space"
     | "slow-disk"
     | "hung-disk"
-    | "hung-lead"
     | "starved"
     | "snapshots"
     | "data-loss";
@@ -436,8 +435,8 @@ export interface QueryResult<Answer> {
 /** What {@link Group.lead} passes to its function. */
 export interface GroupLeadership {
   /**
-   * Aborts when this leadership ends or a planned hand-over begins, when `lead` is stopped, and after the function has
-   * ended. Commands to this group need no signal: without it, the function can still finish its work in a hand-over.
+   * Aborts when this leadership ends or a planned hand-over begins, when `lead` is stopped, and when the function
+   * throws. Commands to this group need no signal: without it, the function can still finish its work in a hand-over.
    */
   readonly signal: AbortSignal;
   /** The leader's term. To use it as a fencing token, have your resource refuse a token below the highest it has seen. */
@@ -608,15 +607,21 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
     ...call: CallArguments<QueryInput<Machine, Name>, Wait>
   ): ChangeStream<QueryResult<QueryOutput<Machine, Name>>>;
   /**
-   * Calls `run` whenever `when.isLeader()` begins to hold, and aborts its signal when that leadership ends. The runs of
-   * one call never overlap. Runs on two members may overlap, so pass `token` to whatever must refuse a former leader.
+   * Calls `run` whenever `when.isLeader()` begins to hold, and aborts its signal when that leadership ends. Returning
+   * ends nothing, and the result is ignored. The runs of one call never overlap. Runs on two members may overlap, so
+   * pass `token` to whatever must refuse a former leader.
    *
-   * The workers and served functions that `run` opens close when its signal aborts. The commands that it and their
-   * handlers send to this group enter the log in its term, or never. Code in `node.outside()` is exempt from both.
+   * Code that `run` starts stays in that leadership for good, unless it is started in `node.outside()`. That includes
+   * its timers, its sockets and the listeners of its signal. mosaik does not stop such code, so end it with the signal.
    *
-   * If `run` throws, the error is logged, and it is called again after a pause that grows from 0.1 to 10 seconds. If it
-   * returns, `lead` resolves with its result. A return after the leadership has ended, or during a transfer,
-   * does not count, so `run` is called again the next time.
+   * - The workers and served functions that it opens close when the signal aborts, or at once if it has aborted.
+   * - The commands that it sends to this group enter the log in that term, or fail with `CLOSED`. If they still come
+   *   five seconds after the term, the node reports `group.commands-fenced`.
+   * - The same holds for the handlers of its streams and functions. Handlers of jobs and of a log's events have a lease
+   *   of their own, so their commands are accepted in any term.
+   *
+   * If `run` throws, its signal aborts, the error is logged, and it is called again after a pause that grows from 0.1 to
+   * 10 seconds.
    *
    * Once `run` has thrown three times over at least 30 seconds in one term, the node reports `handler.failing` and hands
    * over to the next connected normal voter, if there is one. Five minutes without a throw reset the count, and errors
@@ -624,18 +629,20 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
    *
    * A throw therefore means "this member cannot lead". Catch the errors that every member would get, such as a partner's
    * outage, or the leadership keeps moving. Give requests a timeout, because a run that hangs does not hand over.
-   * If it still hangs five seconds after its member has become the leader again, that member gives way.
+   *
+   * If `run` has not ended five seconds after its signal has aborted, the node reports `leader.hung`. A member that leads
+   * while that run lasts gives way after five seconds, the next time after five minutes, and then after an hour.
    *
    * A planned hand-over aborts the run's signal, waits up to five seconds for the run and its handlers, and then passes
-   * the leadership on. Aborting `signal`, or closing the handle or the node, aborts the run too, and `lead` settles once
+   * the leadership on. Aborting `signal`, or closing the handle or the node, aborts the run too, and `lead` rejects once
    * the run has ended.
    *
    * Several calls of `lead` are independent. On an observer, `run` is never called. The problem `handler.failing`
    * lasts until `lead` ends, or for five minutes after the last throw. Bad arguments throw at once.
    *
-   * @throws `TypeError` if `run` returns before its signal aborts, while work that it opened without that signal is open.
-   * @throws `CLOSED` or the reason of `signal` if it is stopped and `run` does not return, or `INCOMPATIBLE` if the
-   * machine cannot continue the group's state. If you ignore the promise, these do not count as unhandled rejections.
+   * @returns A promise that never resolves, so do not await it before other work.
+   * @throws `CLOSED` or the reason of `signal` when it is stopped, or `INCOMPATIBLE` if the machine cannot continue the
+   * group's state. If you ignore the promise, these do not count as unhandled rejections.
    * @example
    * ```ts
    * void group.lead(async ({ signal, token }) => {
@@ -645,10 +652,10 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
    * });
    * ```
    */
-  lead<Value>(
-    run: (leadership: GroupLeadership) => Value | PromiseLike<Value>,
+  lead(
+    run: (leadership: GroupLeadership) => unknown,
     options?: { readonly signal?: AbortSignal },
-  ): Promise<Value>;
+  ): Promise<never>;
   /**
    * Like `execute`, but sends the command only once, and the group does not remember its result. Use it if your machine
    * recognises repeated commands itself. A command is applied at most once. The proposals of one member keep their order,

@@ -27,6 +27,17 @@ export const GroupAlarmRaised = defineProblem<{ group: string; machine: string }
   logLevel: "debug", // The part that raises the alarm logs the cause.
 });
 
+/** Code that a former leader of the group has started still sends commands, which are refused. */
+export const GroupCommandsFenced = defineProblem<{ group: string; machine: string }>(
+  "group.commands-fenced",
+  {
+    severity: "warning",
+    title: ({ machine }, node) => `${node} refuses the commands of a former leader of ${machine}`,
+    remedy:
+      "open shared sockets, servers and timers in `node.outside()`, end the leader's own with its signal, and restart the node",
+  },
+);
+
 /** The member has long been waiting for founders or for a leader, or is still catching up. */
 export const GroupOffline = defineProblem<{ group: string; machine: string }>("group.offline", {
   severity: "warning",

@@ -27,7 +27,7 @@ const nodesKey = Symbol.for("mosaik.shared-nodes");
  *
  * On a shared node, a module that runs again replaces what it started before:
  *
- * - `functions.serve()`, `queue.work()`, `streams.work()`, `streams.workBatches()`, `elect()`,
+ * - `functions.serve()`, `queue.work()`, `streams.work()`, `streams.workBatches()`, `node.lead()`,
  *   `schedule()` and `views.fold()` gracefully close their predecessor of the same name, so **a
  *   shared node has one worker per queue**.
  * - `streams.produce()` and `groups.join()` reuse what already exists.

@@ -28,7 +28,7 @@ export type { CollectionDefinition } from "./client/definition.ts";
 export type { Keyspace } from "./client/keyspace.ts";
 export type { Lease } from "./client/leases.ts";
 export type { ElectionOptions } from "./client/lock/campaigns.ts";
-export type { Elections } from "./client/lock/elect.ts";
+export type { Elections } from "./client/lock/lead.ts";
 export type { Leadership, Lock, LockOptions, Locks } from "./client/lock/lock.ts";
 export type { Open } from "./client/open.ts";
 export type {

@@ -2,7 +2,7 @@ import type { Discovery } from "@mosaik/discovery";
 import { checkOptions } from "@mosaik/primitives/internal";
 import type { ServiceFactory } from "@mosaik/transport";
 import { type Keyspace, keyspace } from "./client/keyspace.ts";
-import { type Elections, electService } from "./client/lock/elect.ts";
+import { type Elections, leadService } from "./client/lock/lead.ts";
 import { type Locks, lockService } from "./client/lock/lock.ts";
 import { type Open, openService } from "./client/open.ts";
 import { type Transact, transactionService } from "./client/transaction/transaction.ts";
@@ -16,7 +16,7 @@ export interface KeyspaceServices {
   /** Takes a distributed lock. See {@link Locks}. */
   readonly lock: Locks;
   /** Runs a function on one node at a time (leader election). See {@link Elections}. */
-  readonly elect: Elections;
+  readonly lead: Elections;
   /** Runs a serializable transaction over any collections and queues. See {@link Transact}. */
   readonly transaction: Transact;
 }
@@ -61,7 +61,7 @@ export function keyspaceClient(
     data: keyspace(options.writeTimeoutMs),
     open: openService(),
     lock: lockService(),
-    elect: electService(),
+    lead: leadService(),
     transaction: transactionService(),
   };
 }

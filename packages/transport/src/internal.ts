@@ -68,8 +68,8 @@ export {
   writeFrameHeader,
 } from "./framing.ts";
 export { afterIdle } from "./idle-timeout.ts";
+export { reportIfHung } from "./hung-runs.ts";
 export { isInvite } from "./invite.ts";
-export { createLeaderRun } from "./leader-runs.ts";
 export { closeTimeoutOf, NodeLifecycle } from "./lifecycle.ts";
 export { transportMetrics } from "./metrics.ts";
 export { checkNetworkName, composeWiredNode } from "./node.ts";

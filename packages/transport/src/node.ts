@@ -429,7 +429,7 @@ export interface NodeHandle {
   beforeClose(hook: CloseHook, options?: { readonly name?: string | undefined }): Disposable;
   /**
    * Runs a function that belongs to no leadership and no transaction, and returns what it returns. Use it inside the
-   * function of `node.elect` or `group.lead`, a handler of their work, or the callback of a transaction:
+   * function of `node.lead` or `group.lead`, a handler of their work, or the callback of a transaction:
    *
    * - A worker or a served function that it opens stays open when the leadership ends.
    * - A command that it sends to the leader's group is accepted in any term.
@@ -437,7 +437,8 @@ export interface NodeHandle {
    *   the callback runs again, and they stay if the transaction fails.
    *
    * That also holds for the promises and timers that it starts. Your own `AsyncLocalStorage` values are kept.
-   * Use it for a worker that a module starts at its first use, because that may happen on a leader.
+   * Use it for a worker, socket, server or timer that a module shares and opens at its first use. That may happen on
+   * a leader, and it would then stay in that leadership for good.
    *
    * @throws `TypeError` if the argument is not a function, and whatever the function throws.
    * @example
@@ -446,11 +447,15 @@ export interface NodeHandle {
    * import { z } from "zod";
    *
    * const mails = await node.open(defineQueue("mails", { schema: z.string() }));
+   * let mailer: unknown;
    *
-   * // The nodes warm up one after the other, and each then works for good.
-   * await node.elect("warm-up", () => {
-   *   node.outside(() => mails.work((address) => console.log("mailing", address)));
-   * });
+   * // The worker serves the whole process, even if the function of a leader sends the first mail.
+   * async function sendMail(address: string) {
+   *   mailer ??= node.outside(() => mails.work((to) => console.log("mailing", to)));
+   *   await mails.add(address);
+   * }
+   *
+   * void node.lead("reporter", () => sendMail("ann@example.com"));
    * ```
    */
   outside<Result>(run: () => Result): Result;

@@ -53,10 +53,10 @@ export const ChannelsExhausted = defineProblem<{ peer: string }>("connection.ful
     "close the consumers and subscriptions that are no longer needed, or use fewer streams and topics",
 });
 
-/** The function of `lead` or `elect` has only started its work, so this node no longer does that work. */
-export const LeaderReturned = defineProblem<{ subject: string }>("leader.returned", {
-  severity: "error",
-  title: ({ subject }, node) => `On ${node}, ${subject} has returned too early`,
+/** The function of a leader has outlasted its time to end, so its next run on this node has to wait. */
+export const LeaderHung = defineProblem<{ subject: string }>("leader.hung", {
+  severity: "warning",
+  title: ({ subject }, node) => `On ${node}, ${subject} ignores its signal`,
   remedy:
-    "let the function wait until its signal aborts, or start work that must outlive it in `node.outside()`",
+    "pass the function's signal to whatever it waits for, and restart the node if it never ends",
 });

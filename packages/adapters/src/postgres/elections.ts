@@ -16,7 +16,7 @@ import type { OwnershipCheck } from "./ownership.ts";
 export class SpaceElections implements AsyncDisposable {
   /** Aborts when an election has failed for good, or the relay closes. */
   readonly signal: AbortSignal;
-  readonly #node: Pick<KeyspaceServices, "data" | "elect">;
+  readonly #node: Pick<KeyspaceServices, "data" | "lead">;
   readonly #name: string;
   readonly #ownership: OwnershipCheck;
   readonly #failure = new AbortController();
@@ -27,7 +27,7 @@ export class SpaceElections implements AsyncDisposable {
   readonly #leadership = new WatchSource<AbortController | undefined>(undefined);
 
   constructor(
-    node: Pick<KeyspaceServices, "data" | "elect">,
+    node: Pick<KeyspaceServices, "data" | "lead">,
     outbox: string,
     ownership: OwnershipCheck,
     stop: AbortSignal,
@@ -84,7 +84,7 @@ export class SpaceElections implements AsyncDisposable {
     // The names differ, because an operator can move an election into another space.
     const name = space === defaultSpace ? this.#name : `${this.#name}/${space}`;
     const done = this.#node
-      .elect(name, (leadership) => this.#lead(space, leadership), { space, signal: stop.signal })
+      .lead(name, (leadership) => this.#lead(space, leadership), { space, signal: stop.signal })
       .catch((error: unknown) => {
         if (!stop.signal.aborted) this.#fail(error);
       })

@@ -30,7 +30,7 @@ import { relayMonitorOf } from "./relay-monitor.ts";
 import { createStatement, failStatement, insertStatement, parseTableName } from "./table.ts";
 
 /** What an outbox needs of a node. Every node from `createNode` has it, whether or not it is a data node. */
-export type OutboxNode = Pick<KeyspaceServices, "data" | "elect"> & {
+export type OutboxNode = Pick<KeyspaceServices, "data" | "lead"> & {
   /** The name of the network. */
   readonly network: string;
   readonly discovery: Discovery;
@@ -235,7 +235,7 @@ export interface Outbox {
  * ```
  */
 export function createOutbox(node: OutboxNode, options?: OutboxOptions): Outbox {
-  const isNode = typeof node?.elect === "function";
+  const isNode = typeof node?.lead === "function";
   checkType(
     "the first argument of createOutbox()",
     "a node from `await createNode()`",

@@ -72,7 +72,7 @@ export interface OutboxRelay extends AsyncDisposable {
 
 /** What a relay needs to know about its outbox. */
 export interface RelayedOutbox {
-  readonly node: Pick<KeyspaceServices, "data" | "elect">;
+  readonly node: Pick<KeyspaceServices, "data" | "lead">;
   readonly host: PollerHost;
   readonly network: string;
   readonly table: TableName;

@@ -157,6 +157,7 @@ export class JoinedGroup {
     this.work = new LeaderWork({
       context: init.context,
       group: init.group,
+      machineName: init.machineName,
       member: () => this.#present,
       retired: () => this.#stopLeading(),
     });

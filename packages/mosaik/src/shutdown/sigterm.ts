@@ -22,7 +22,7 @@
 //   threads.
 // - A service of the application finishes its work of `lifecycle.addWork()`, but its `close()` is not called.
 // - After the last handler, `trySend()` returns "full", and the first `send()` or `publish()` that stays pending logs
-//   a warning. The promises of `elect()`, `schedule()` and `lead()` stay pending, although their functions are
+//   a warning. The promises of `lead()` and `schedule()` stay pending, although their functions are
 //   stopped. A pending call still rejects when its own `signal` aborts.
 // - A `send()` until "handled" waits even if its required group has no worker. A handler that makes such a call runs
 //   until 80% of the deadline, whereas `closeOnSignals` rejects the call at once. The item goes back to its source in

@@ -9,7 +9,6 @@ const kinds: Readonly<Record<string, CallKind>> = {
   next: "item",
   receive: "item",
   lead: "item",
-  "node.elect": "item",
   "node.schedule": "item",
   "node.lock": "lock",
 };
@@ -20,8 +19,6 @@ const followStep = Symbol.for("mosaik.follow");
 type FollowStep = (onAwait: () => void) => Promise<unknown>;
 /** The methods that end something. After a crash there is nothing left for them to end. */
 const closers: readonly PropertyKey[] = ["close", "release", Symbol.asyncDispose, Symbol.dispose];
-/** The methods whose callback runs for as long as a leadership lasts. */
-const elections: readonly PropertyKey[] = ["elect", "lead"];
 /** The properties that hold data of the application. */
 const dataKeys: readonly PropertyKey[] = ["value", "item", "key"];
 
@@ -138,7 +135,7 @@ export class Handles {
     if (!isRealPromise(result)) return returned(result);
     if (steps.test(path)) return this.#step(what, result);
     const promise = this.#awaitable(what, kind, result.then(returned));
-    if (elections.includes(key)) {
+    if (key === "lead") {
       // As on a real node, an election that the node's close ends is no unhandled rejection. Misuse must not go unseen.
       promise.catchIfIgnored((error) => {
         if (error instanceof TypeError) this.#fail(error);
@@ -184,7 +181,7 @@ export class Handles {
 
   #callback(callback: Method, key: PropertyKey, call: string, isSubscription = false): Method {
     const what = `the callback of ${call}`;
-    const run = { what, life: this.#life, callback, lasts: elections.includes(key) };
+    const run = { what, life: this.#life, callback, lasts: key === "lead" };
     const itemRun = isSubscription ? { ...run, source: "subscription" as const } : run;
     return new Proxy(callback, {
       apply: (_, self, args: unknown[]) => {

@@ -5,7 +5,7 @@ import { waitAtMost } from "../time/deadline.ts";
 import { isPromise, onAbort } from "./cleanup.ts";
 import { detached } from "./detached.ts";
 import { AmbientScope } from "./outside.ts";
-import { interrupt } from "./rejections.ts";
+import { ignoreRejectionsWith } from "./rejections.ts";
 
 /** Tells the leaders of one group or election apart from those of all others, and puts them in order. */
 export interface LeadershipIdentity {
@@ -19,28 +19,28 @@ export interface LeadershipIdentity {
 }
 
 /** What a {@link LeaderRun} needs. */
-export interface LeaderRunInit {
+interface LeaderRunInit {
   readonly log: Pick<Logger, "info" | "warn" | "error">;
   readonly lifecycle: { readonly isClosing: boolean };
   /** Names the function in messages, as in `the function of the election "importer"`. */
   readonly title: string;
   readonly identity: LeadershipIdentity;
-  /** Controls the signal that the function gets. The run aborts it when the function has ended. */
-  readonly controller: AbortController;
-  /** Is asked once, when that signal aborts: true if the node has lost the lead, and false if it gives the lead up. */
+  /** Ends the leadership when it aborts. The function gets its reason, which must be an error of our own. */
+  readonly interrupted: AbortSignal;
+  /** Is asked once, when the run ends: true if the node has lost the lead, and false if it gives the lead up. */
   readonly isLost: () => boolean;
   /** How long a planned hand-over waits for the function and the handlers, in milliseconds. */
   readonly stopMs: number;
   /** Whatever the creator of the run wants to find again through {@link currentLeadership}. */
   readonly fence?: unknown;
-  /** Is told of {@link LeaderRun.misuse}. */
-  readonly onMisuse: (error: TypeError) => void;
 }
 
 /** A worker or a served function, as its leadership sees it. */
 interface AdoptedWork {
   /** Names it in messages, as in `the worker of the queue "imports"`. */
   readonly name: string;
+  /** True if each of its tasks has a lease of its own, so that the commands of its handlers are right in any term. */
+  readonly hasOwnLease?: boolean;
   /** The `signal` option that it was opened with. */
   readonly signal: AbortSignal | undefined;
   /**
@@ -54,7 +54,8 @@ interface AdoptedWork {
 const scopes = /* @__PURE__ */ new AmbientScope<LeaderScope>();
 
 /**
- * Returns the running function of a leader, or the running handler of a leader's work, that has led to the calling code.
+ * Returns the call of a leader's function, or of a handler of a leader's work, that has led to the calling code. That
+ * call may have ended, and so may its leadership.
  *
  * @example
  * ```ts
@@ -64,8 +65,7 @@ const scopes = /* @__PURE__ */ new AmbientScope<LeaderScope>();
  * ```
  */
 export function currentLeadership(): LeaderScope | undefined {
-  const scope = scopes.current;
-  return scope?.isRunning ? scope : undefined;
+  return scopes.current;
 }
 
 /**
@@ -85,39 +85,43 @@ export function adoptWork(work: AdoptedWork): OwnedWork | undefined {
 }
 
 /**
- * One run of the function of `group.lead` or `node.elect`. It owns the workers and served functions that the function
- * and their handlers open, and closes them when the function's signal aborts, which it does at the latest when the
- * function ends.
+ * One run of the function of `group.lead` or `node.lead`.
+ *
+ * 1. It lasts until it is interrupted or the function throws. A return ends nothing.
+ * 2. Code that the function starts stays in the run for good, unless it is started in `outside`.
+ * 3. The workers and served functions that this code opens close when the run ends, or at once if it has ended.
  */
 export class LeaderRun {
   readonly identity: LeadershipIdentity;
   readonly stopMs: number;
   readonly fence: unknown;
   readonly #init: LeaderRunInit;
+  readonly #controller = new AbortController();
+  readonly #listening: Disposable | undefined;
   /** The work that has not begun to close. */
   readonly #open = new Set<OwnedWork>();
   /** The function and the handlers that a planned hand-over waits for. */
   readonly #awaited = new Set<LeaderScope>();
   readonly #ended = Promise.withResolvers<void>();
   #state: "leading" | "handing-over" | "lost" = "leading";
-  #misuse: TypeError | undefined;
 
   constructor(init: LeaderRunInit) {
     this.#init = init;
     this.identity = init.identity;
     this.stopMs = init.stopMs;
     this.fence = init.fence;
-    onAbort(init.controller.signal, () => this.#stop());
+    onAbort(this.signal, () => this.#stop());
+    this.#listening = onAbort(init.interrupted, (reason) => this.#abort(reason));
+  }
+
+  /** The signal that the function gets. It aborts when the run ends. */
+  get signal(): AbortSignal {
+    return this.#controller.signal;
   }
 
   /** It is `leading` until the signal aborts, and does not change again after that. */
   get state(): "leading" | "handing-over" | "lost" {
     return this.#state;
-  }
-
-  /** The error with which {@link call} has rejected because the function only started its work. Do not run it again. */
-  get misuse(): TypeError | undefined {
-    return this.#misuse;
   }
 
   /** True if the signal has aborted, and the function and the handlers of its work have ended or are excused. */
@@ -131,40 +135,41 @@ export class LeaderRun {
   }
 
   /**
-   * Calls the function, once, in an asynchronous context of its own. It settles when the function does, without waiting
-   * for handlers.
+   * Calls the function, once, in an asynchronous context of its own. It resolves when the signal has aborted and the
+   * function has returned, without waiting for handlers.
    *
-   * @throws what the function throws, or {@link misuse}.
+   * @throws what the function throws.
    */
-  async call<Result>(run: () => Result | PromiseLike<Result>): Promise<Result> {
-    const { controller, lifecycle, title, onMisuse } = this.#init;
+  async call(run: (signal: AbortSignal) => unknown): Promise<void> {
+    const { log, title } = this.#init;
     const scope = this.begin(undefined);
-    let result: Result;
-    let leftOpen: readonly OwnedWork[];
     try {
-      result = await detached(() => scope.run(run));
-      // A function may return because its node has begun to close.
-      leftOpen = controller.signal.aborted || lifecycle.isClosing ? [] : [...this.#open];
+      await detached(() => scope.run(() => run(this.signal)));
+    } catch (error) {
+      this.#abort(new MosaikError("CLOSED", "the function has failed"));
+      throw error;
     } finally {
-      interrupt(controller, new MosaikError("CLOSED", "the function has ended"));
       scope.end();
     }
-    // Only the abort reveals which signals were derived from that of the function.
-    const names = leftOpen.filter(({ work }) => !work.signal?.aborted).map(({ work }) => work.name);
-    if (names.length === 0) return result;
-    const others = names.length > 1 ? ` and ${names.length - 1} more` : "";
-    this.#misuse = new TypeError(
-      `${title} has returned before its signal aborted, which has closed ${names[0]}${others}. To run work on the ` +
-        "leader only, wait for the signal before you return. To keep it open on this node, start it in node.outside()",
-    );
-    onMisuse(this.#misuse);
-    throw this.#misuse;
+    if (this.#state === "leading" && this.#open.size === 0) {
+      log.info(
+        `${title} has returned with no worker or served function open, and its leadership goes on. To stop it, abort the option signal`,
+      );
+    }
+    await new Promise((resolve) => onAbort(this.signal, resolve));
   }
 
   /** Use {@link adoptWork}. */
   adopt(owned: OwnedWork): OwnedWork {
+    const { log, lifecycle, title } = this.#init;
     this.#open.add(owned);
-    if (this.#state !== "leading") queueMicrotask(() => this.#closeWork());
+    if (this.#state === "leading") return owned;
+    queueMicrotask(() => this.#closeWork());
+    // Its own signal, or its closing node, would have closed it anyway.
+    if (owned.work.signal?.aborted || lifecycle.isClosing) return owned;
+    log.warn(
+      `${owned.work.name} was closed at once, because it was opened by code of ${title}, whose leadership has ended. To keep it open, open it in node.outside()`,
+    );
     return owned;
   }
 
@@ -194,16 +199,27 @@ export class LeaderRun {
     for (const scope of this.#awaited) if (scope.owned === owned) this.excuse(scope);
   }
 
+  /** The listeners of the signal are code of the function too, so they run inside the leadership. */
+  #abort(reason: unknown): void {
+    ignoreRejectionsWith(reason);
+    const scope = this.begin(undefined);
+    detached(() => scope.run(() => this.#controller.abort(reason)));
+    scope.end();
+    this.#listening?.[Symbol.dispose](); // it is missing if the run was interrupted before it was created
+  }
+
   #stop(): void {
-    this.#state = this.#init.isLost() ? "lost" : "handing-over";
+    const { log, lifecycle, title, isLost } = this.#init;
+    this.#state = isLost() ? "lost" : "handing-over";
+    for (const { work } of this.#open)
+      log.info(`${work.name} closes, because it belongs to ${title}, whose leadership ends`);
     // A closing node stops all its work in this turn, and must come first, because the first time limit applies.
-    if (this.#init.lifecycle.isClosing) queueMicrotask(() => this.#closeWork());
+    if (lifecycle.isClosing) queueMicrotask(() => this.#closeWork());
     else this.#closeWork();
-    if (this.hasEnded) this.#ended.resolve();
   }
 
   #closeWork(): void {
-    const { log, lifecycle, title } = this.#init;
+    const { log } = this.#init;
     const stopMs = this.#state === "lost" ? 0 : this.stopMs;
     for (const owned of this.#open) {
       const { work } = owned;
@@ -212,14 +228,6 @@ export class LeaderRun {
         log.error(`${work.name} has failed to close`, { error }),
       );
       owned.closedByLeader();
-      // A signal that follows that of the function may abort after this listener has run.
-      queueMicrotask(() => {
-        if (work.signal?.aborted) return;
-        log[lifecycle.isClosing ? "info" : "warn"](
-          `${work.name} was closed, because it belongs to ${title}, whose leadership is ending. Pass it that ` +
-            "function's signal if you intend this, or start it in node.outside() to keep it open",
-        );
-      });
     }
   }
 }
@@ -301,7 +309,7 @@ export class OwnedWork {
   }
 }
 
-/** One call of a leader's function, or of a handler of its work. Timers inherit it, so it knows when the call has ended. */
+/** One call of a leader's function, or of a handler of its work. Timers inherit it, and may outlive the call. */
 export class LeaderScope {
   readonly leader: LeaderRun;
   /** The work whose handler this is; `undefined` for the leader's function. */
@@ -329,7 +337,7 @@ export class LeaderScope {
 
   /** Notes that this call has asked for a hand-over, which must therefore not wait for it. */
   asksForHandOver(): void {
-    if (this.owned !== undefined) this.owned.asker = this;
+    if (this.owned !== undefined && this.#isRunning) this.owned.asker = this;
     this.excuse();
   }
 
@@ -338,7 +346,7 @@ export class LeaderScope {
     this.leader.awaitAgain(this);
   }
 
-  /** Ends the call. What it has left running belongs to no leadership from now on. */
+  /** Ends the call. What it has left running stays in the leadership, but a hand-over does not wait for that. */
   end(): void {
     this.#isRunning = false;
     this.leader.excuse(this);

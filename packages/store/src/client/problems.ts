@@ -11,6 +11,5 @@ export const DataLost = defineProblem<{ space: string; used: string; found: stri
 export const ElectionBlocked = defineProblem<{ name: string }>("election.blocked", {
   severity: "warning",
   title: (_, node) => `${node} cannot take part in an election`,
-  remedy:
-    "check the data nodes and the grants of this node, and that the function ends when its signal aborts",
+  remedy: "check the data nodes, and the grants of this node",
 });

@@ -111,21 +111,19 @@ export const groupPages: ProblemPages = {
     text: ["Upgrade the members that are named, and start those that are away."],
     see: ["The level of a space"],
   },
-  "group.lead-hung": {
+  "group.commands-fenced": {
     text: [
-      "A function of `lead` hangs, so the member gives way whenever it leads. Restart the node, and give the requests of that function its signal or a timeout.",
+      "Code that a function of `group.lead` has started stays in that leadership, so its commands are refused after that term. Open shared sockets, servers and timers in `node.outside()`, and end the leader's own when its signal aborts. A restart of the node helps until the next change of leader.",
     ],
   },
-  "leader.returned": {
+  "leader.hung": {
     text: [
-      "The function of `elect` or `lead` has only started its work. Let it wait until its signal aborts, or start work that must outlive it in `node.outside()`.",
+      "The function of `lead` or `schedule` is still running after its time to stop, and cannot start again on this node until it has ended. Pass its signal to whatever it waits for. Restart the node if it never ends.",
     ],
     see: ["Locks and elections"],
   },
   "election.blocked": {
-    text: [
-      "Check the data nodes, and the grants of this node. If its function is still running after its time to stop, make it end when its signal aborts.",
-    ],
+    text: ["Check the data nodes, and the grants of this node."],
     see: ["Locks and elections"],
   },
 };

@@ -287,10 +287,7 @@ export class GroupHandle implements UntypedGroup {
     });
   }
 
-  lead<Value>(
-    run: (leadership: GroupLeadership) => Value | PromiseLike<Value>,
-    options: Wait = {},
-  ): Promise<Value> {
+  lead(run: (leadership: GroupLeadership) => unknown, options: Wait = {}): Promise<never> {
     checkType("the first argument of lead()", "a function", run, typeof run === "function");
     checkOptions("lead()", options, waitOptions);
     const { context } = this.#init;
@@ -531,7 +528,7 @@ export class GroupHandle implements UntypedGroup {
       signal?.throwIfAborted();
       if (this.#init.group.isTerminated) return;
       const { work } = this.#init.group;
-      const fence = work.fenceOf(work.caller);
+      const fence = work.callerFence;
       const failed = this.#unlessTerminated((error: unknown) => {
         if (!signal?.aborted) fence?.noteFailure(error);
         reject(error);

@@ -1,6 +1,6 @@
 import type { Clock, Timer, Watch } from "@mosaik/primitives";
 import type { LeaderRun } from "@mosaik/primitives/internal";
-import { leadStopMs } from "../../config.ts";
+import { hungLeaderWaitsMs } from "../../config.ts";
 import type { GroupStatus } from "../../groups.ts";
 import type { LeaderWork } from "./leader-work.ts";
 
@@ -15,15 +15,15 @@ interface HungRunWatchInit {
 
 /**
  * Watches a function that has been told to stop, until it ends. The runs of one call never overlap, so a member that
- * leads meanwhile does no work, and has to give way. It waits for {@link leadStopMs} before each attempt, which also
- * limits the elections if the function hangs on all members.
+ * leads meanwhile does no work, and has to give way. The function may hang on all members, so the waits before its
+ * attempts grow, as {@link hungLeaderWaitsMs} says.
  */
 export class HungRunWatch implements Disposable {
   readonly #init: HungRunWatchInit;
   readonly #watching: Disposable[];
   #state: "watching" | "giving-way" | "closed" = "watching";
   #timer: Timer | undefined;
-  #report: Disposable | undefined;
+  #attempts = 0;
 
   constructor(init: HungRunWatchInit) {
     this.#init = init;
@@ -36,14 +36,13 @@ export class HungRunWatch implements Disposable {
     this.#state = "closed";
     this.#timer?.cancel();
     for (const watching of this.#watching) watching[Symbol.dispose]();
-    this.#report?.[Symbol.dispose]();
-    this.#report = undefined;
   }
 
   #review(): void {
     const { clock, status, work } = this.#init;
     if (this.#state === "watching" && status.value.isLeader && !work.isPaused.value) {
-      this.#timer ??= clock.after(leadStopMs, () => void this.#giveWay());
+      const waitMs = hungLeaderWaitsMs.first[this.#attempts] ?? hungLeaderWaitsMs.later;
+      this.#timer ??= clock.after(waitMs, () => void this.#giveWay());
     } else {
       this.#timer?.cancel();
       this.#timer = undefined;
@@ -56,9 +55,7 @@ export class HungRunWatch implements Disposable {
     // A function that waits for its own transfer ends with that transfer's timeout.
     if (work.awaitsTransfer(leader)) return this.#review();
     this.#state = "giving-way";
-    const earlier = this.#report;
-    this.#report = work.reportHungRun(); // the member may have been replaced since the last report
-    earlier?.[Symbol.dispose]();
+    this.#attempts++;
     await giveWay();
     if (this.#state === "giving-way") this.#state = "watching";
     this.#review();

@@ -7,18 +7,17 @@ import {
   onAbort,
   waitAtMost,
 } from "@mosaik/primitives/internal";
-import type { ServiceContext } from "@mosaik/transport";
+import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
 import { leadStopMs } from "../../config.ts";
 import type { GroupStatus } from "../../groups.ts";
 import { TermFence } from "./term-fence.ts";
 
 interface LeaderWorkInit {
-  readonly context: Pick<ServiceContext, "clock" | "log" | "lifecycle">;
+  readonly context: Pick<ServiceContext, "clock" | "log" | "lifecycle" | "diagnostics">;
   readonly group: GroupId;
+  readonly machineName: string;
   /** The present member, if there is one. */
-  readonly member: () =>
-    | { readonly overview: Watch<GroupStatus>; showHungLead(isHung: boolean): void }
-    | undefined;
+  readonly member: () => { readonly overview: Watch<GroupStatus> } | undefined;
   /** Gives up the lead. It is called when the functions of a closing node have stopped. */
   readonly retired: () => Promise<void>;
 }
@@ -45,17 +44,18 @@ export class LeaderWork {
   readonly #runs = new Set<AwaitedRun>();
   readonly #fences = new WeakSet<TermFence>();
   #fence: TermFence | undefined;
+  readonly #problems: ProblemReporter;
   /** The functions and handlers that wait for a transfer, once for each of their calls. */
   readonly #transfers = new Set<{ readonly asker: LeaderScope }>();
   #calls = 0;
   readonly #pauses = new Set<object>();
-  #hungRuns = 0;
   /** It outlives the calls, because a program may stop them just before it closes its node. */
   #registration: Disposable | undefined;
   #retirement: Promise<void> | undefined;
 
   constructor(init: LeaderWorkInit) {
     this.#init = init;
+    this.#problems = init.context.diagnostics.problems();
   }
 
   /** True once `lead` has been called. */
@@ -72,25 +72,26 @@ export class LeaderWork {
     return this.#retiring.signal;
   }
 
-  /** The function or handler of this group's leader that has led to the calling code, if it is still running. */
+  /** The function or handler of this group's leader that has led to the calling code. It may have ended. */
   get caller(): LeaderScope | undefined {
     const scope = this.isUsed ? currentLeadership() : undefined;
-    return this.fenceOf(scope) && scope;
+    return this.#fenceOf(scope) && scope;
   }
 
-  /** The fence of a function or handler, if that belongs to this group. */
-  fenceOf(scope: LeaderScope | undefined): TermFence | undefined {
-    const fence = scope?.leader.fence;
-    return fence instanceof TermFence && this.#fences.has(fence) ? fence : undefined;
+  /** The fence that holds for the commands of the calling code, if there is one. */
+  get callerFence(): TermFence | undefined {
+    const { caller } = this;
+    // A job that failed for a refused command would run again, although its handler still had the lease.
+    return caller?.owned?.work.hasOwnLease ? undefined : this.#fenceOf(caller);
   }
 
   /** The fence of the present term, in which this member must lead. */
   presentFence(): TermFence {
     if (this.#fence?.signal.aborted === false) return this.#fence;
-    const { context, group } = this.#init;
+    const { context, group, machineName } = this.#init;
     const status = this.#init.member()?.overview;
     invariant(status?.value.isLeader === true, "only a leader has a fence");
-    this.#fence = new TermFence(group, status, context.log);
+    this.#fence = new TermFence({ context, group, machineName, status, problems: this.#problems });
     this.#fences.add(this.#fence);
     return this.#fence;
   }
@@ -109,12 +110,13 @@ export class LeaderWork {
     };
   }
 
-  /** Makes hand-overs wait for a run, until it has ended or its time after the abort of `signal` is up. */
-  addRun(handle: object, leader: LeaderRun, signal: AbortSignal): void {
+  /** Makes hand-overs wait for a run, until it has ended or its time after the abort of its signal is up. */
+  addRun(handle: object, leader: LeaderRun): void {
     const { promise, resolve } = Promise.withResolvers<unknown>();
     const run: AwaitedRun = { handle, over: promise.then(() => this.#runs.delete(run)) };
     this.#runs.add(run);
-    onAbort(signal, () => resolve(waitAtMost(this.#init.context.clock, leadStopMs, leader.ended)));
+    const { clock } = this.#init.context;
+    onAbort(leader.signal, () => resolve(waitAtMost(clock, leadStopMs, leader.ended)));
   }
 
   /**
@@ -155,19 +157,15 @@ export class LeaderWork {
     return [...this.#transfers].some(({ asker }) => asker.leader === leader);
   }
 
-  /** Raises the member's alarm about a run that hangs. It ends when all such results have been disposed of. */
-  reportHungRun(): Disposable {
-    this.#hungRuns++;
-    this.#init.member()?.showHungLead(true);
-    return {
-      [Symbol.dispose]: () => {
-        if (--this.#hungRuns === 0) this.#init.member()?.showHungLead(false);
-      },
-    };
-  }
-
   close(): void {
     this.#registration?.[Symbol.dispose]();
+    this.#problems[Symbol.dispose]();
+  }
+
+  /** The fence of a function or handler, if that belongs to this group. */
+  #fenceOf(scope: LeaderScope | undefined): TermFence | undefined {
+    const fence = scope?.leader.fence;
+    return fence instanceof TermFence && this.#fences.has(fence) ? fence : undefined;
   }
 
   /** A closing node gives up the lead as soon as the functions have ended, since its other handlers may take much longer. */

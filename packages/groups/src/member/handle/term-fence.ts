@@ -1,6 +1,19 @@
-import { type GroupId, type Logger, MosaikError, type Watch } from "@mosaik/primitives";
+import { type GroupId, MosaikError, type Watch } from "@mosaik/primitives";
 import { interrupt } from "@mosaik/primitives/internal";
+import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
+import { whileRecent } from "@mosaik/transport/internal";
+import { leadStopMs } from "../../config.ts";
 import type { GroupStatus } from "../../groups.ts";
+import { GroupCommandsFenced } from "../../problems.ts";
+
+interface TermFenceInit {
+  readonly context: Pick<ServiceContext, "clock" | "log">;
+  readonly group: GroupId;
+  readonly machineName: string;
+  /** The status of a member that leads now. */
+  readonly status: Watch<GroupStatus>;
+  readonly problems: ProblemReporter;
+}
 
 /** True if a member that led with the status `before` no longer has that leadership. */
 export function hasLostLead(before: GroupStatus, now: GroupStatus): boolean {
@@ -8,23 +21,23 @@ export function hasLostLead(before: GroupStatus, now: GroupStatus): boolean {
 }
 
 /**
- * Keeps the commands of a leader's functions and handlers out of later terms. All of them share it, so that their
- * commands can share log entries.
+ * Keeps the commands of the code that a leader's functions have started out of later terms. All functions share it, so
+ * that their commands can share log entries.
  */
 export class TermFence {
   readonly #ending = new AbortController();
-  readonly #group: GroupId;
-  readonly #log: Logger;
+  readonly #init: TermFenceInit;
+  #endedAtMs = Number.POSITIVE_INFINITY;
   #hasWarned = false;
 
-  /** @param status - The status of a member that leads now. */
-  constructor(group: GroupId, status: Watch<GroupStatus>, log: Logger) {
-    this.#group = group;
-    this.#log = log;
+  constructor(init: TermFenceInit) {
+    this.#init = init;
+    const { context, status } = init;
     const first = status.value;
     const end = (): void => {
       watching[Symbol.dispose]();
-      const message = `the command was not applied, because it comes from lead(), whose leadership of term ${first.term} has ended; if it is right under any leader, send it in node.outside()`;
+      this.#endedAtMs = context.clock.monotonic();
+      const message = `the command was not applied, because it comes from code that was started in lead(), whose leadership of term ${first.term} has ended; open shared sockets, servers and timers in node.outside(), and send a command there if it is right under any leader`;
       interrupt(this.#ending, new MosaikError("CLOSED", message));
     };
     const watching = status.subscribe((now) => {
@@ -37,10 +50,17 @@ export class TermFence {
     return this.#ending.signal;
   }
 
-  /** Logs the first command that the fence refuses, because the rejection may be ignored. */
+  /** Reports a command that the fence has refused, because the rejection may be ignored. */
   noteFailure(error: unknown): void {
-    if (this.#hasWarned || !this.signal.aborted || error !== this.signal.reason) return;
-    this.#hasWarned = true;
-    this.#log.warn("a command of a former leader was refused", { group: this.#group, error });
+    if (!this.signal.aborted || error !== this.signal.reason) return;
+    const { context, group, machineName: machine, problems } = this.#init;
+    // A function that is just ending may still send a command. Code that goes on sending is refused for good.
+    if (context.clock.monotonic() - this.#endedAtMs >= leadStopMs) {
+      const message = `commands to the group ${machine} are refused, because they come from code that was started in lead(), whose leadership has ended: open shared sockets, servers and timers in node.outside()`;
+      problems.set(GroupCommandsFenced, { group, machine }, message, { error }, whileRecent);
+    } else if (!this.#hasWarned) {
+      this.#hasWarned = true;
+      context.log.warn("a command of a former leader was refused", { group, error });
+    }
   }
 }

@@ -99,7 +99,6 @@ export const checkedProblems = {
   "group.diverged": alsoReported("states", GroupDiverged, "GROUP has diverged"),
   "group.halted": alsoReported("halted", GroupHalted),
   "group.alarm": alsoReported("alarm", GroupAlarmRaised),
-  "group.lead-hung": warning("alarm", "NODE cannot do the work of a leader of GROUP"),
   "group.member-behind": warning("lag", "NODE is behind in GROUP", "NODE is catching up in GROUP"),
   "group.unstable": warning("leaders", "GROUP keeps changing its leader"),
   "group.relayed": warning("relayed", "NODE and NODE are connected only through a relay"),

@@ -7,7 +7,7 @@ import {
   sleep,
   waitUnlessAborted,
 } from "@mosaik/primitives/internal";
-import { FailureWatch } from "@mosaik/transport/internal";
+import { FailureWatch, reportIfHung } from "@mosaik/transport/internal";
 import { dialBackoff, electionBackoff, failingElection } from "../../config.ts";
 import type { Standing } from "../../engine/lock/operations.ts";
 import type { KeyspaceClient } from "../client.ts";
@@ -15,13 +15,10 @@ import { ElectionBlocked } from "../problems.ts";
 import { type LockRequest, type QueuedClaim, queueForLock, waitForLock } from "./acquire.ts";
 import type { Leadership } from "./lock.ts";
 import { Readiness, whenOutranked } from "./spreading.ts";
-import { Term } from "./term.ts";
+import { electedStopMs, Term } from "./term.ts";
 
 /** The function of a leader. `stopped` is the signal that ends its whole campaign. */
-export type Lead<Result> = (
-  leadership: Leadership,
-  stopped: AbortSignal,
-) => Result | PromiseLike<Result>;
+export type Lead = (leadership: Leadership, stopped: AbortSignal) => unknown;
 
 /** Which election a {@link Campaign} is for, and on what terms. */
 export interface CampaignInit {
@@ -31,14 +28,13 @@ export interface CampaignInit {
   readonly title: string;
   readonly request: LockRequest;
   readonly spreads: boolean;
-  /** Whether a leadership owns the workers and served functions that its function opens. That of a schedule does not. */
+  /** Whether a leadership owns what its function starts. That of a schedule does not, and its function never returns. */
   readonly ownsWork: boolean;
   readonly stopped: AbortSignal;
 }
 
-/** How one run of the function has ended. It is `interrupted` if it has not finished its work, through no fault of its own. */
-type Ending<Result> =
-  | { readonly state: "finished"; readonly result: Result }
+/** How one term has ended. A function that throws after it was told to stop has not `failed`. */
+type Ending =
   | { readonly state: "interrupted" }
   | { readonly state: "failed"; readonly error: unknown };
 
@@ -65,10 +61,10 @@ export class Campaign {
   }
 
   /**
-   * Resolves when `lead` has returned while this node still led. Rejects only when the campaign is stopped, or `lead` has
-   * only started its work. It does not wait for the handlers of that work, which may themselves be waiting for it.
+   * Runs `lead` in each term that this node wins, and rejects when the campaign is stopped and `lead` has ended. It does
+   * not wait for the handlers of the function's work, which may themselves be waiting for it.
    */
-  async run<Result>(lead: Lead<Result>): Promise<Result> {
+  async run(lead: Lead): Promise<never> {
     const { client, stopped } = this.#init;
     const { clock, random } = client.context;
     try {
@@ -81,7 +77,6 @@ export class Campaign {
             ? undefined
             : clock.after(failingElection.resetAfterMs, () => this.#forgetThrows());
         const ending = await this.#lead(lead, place, token).finally(() => longTerm?.cancel());
-        if (ending.state === "finished") return ending.result;
         stopped.throwIfAborted();
         if (ending.state === "interrupted") continue;
         this.#recordThrow(ending.error);
@@ -139,12 +134,8 @@ export class Campaign {
     return await waitForLock(this.#init.client, place, this.#init.stopped);
   }
 
-  /** Runs the function once, and then ends its term. */
-  async #lead<Result>(
-    lead: Lead<Result>,
-    place: QueuedClaim,
-    token: number,
-  ): Promise<Ending<Result>> {
+  /** Runs the function once, until its term is interrupted or it throws. */
+  async #lead(lead: Lead, place: QueuedClaim, token: number): Promise<Ending> {
     const { client, name, title, request, spreads, ownsWork, stopped } = this.#init;
     const { context } = client;
     const { lease } = place;
@@ -153,16 +144,21 @@ export class Campaign {
     this.#term = term;
     // The tokens of one key space only ever rise, even across a restore, but those of another may be lower.
     const id = `election ${client.at(request.collection).clusterId} ${name}`;
-    const leader = ownsWork ? term.createLeaderRun({ id, token }) : undefined;
     try {
       using _following = spreads ? whenOutranked(client, place, () => term.stepDown()) : undefined;
       signal.throwIfAborted();
-      const run = () => lead({ token, signal, lease }, stopped);
-      const result = await (leader === undefined ? detached(run) : leader.call(run));
-      return term.isInterrupted ? { state: "interrupted" } : { state: "finished", result };
+      using _hanging = reportIfHung(context, {
+        title: `the function of ${title}`,
+        interrupted: signal,
+        stopMs: electedStopMs(request.leaseMs),
+        stopped,
+      });
+      const run = (signal: AbortSignal): unknown => lead({ token, signal, lease }, stopped);
+      if (ownsWork) await term.createLeaderRun({ id, token }).call(run);
+      else await detached(() => run(signal));
+      return { state: "interrupted" };
     } catch (error) {
-      if (leader?.misuse !== undefined) throw error;
-      if (!term.isInterrupted && !stopped.aborted) return { state: "failed", error };
+      if (lease.isHeld && !signal.aborted) return { state: "failed", error };
       if (!isAbortOf(signal, error) && !isAbortOf(stopped, error)) {
         const message = `the function of ${title} failed while it was stopping`;
         context.log.error(message, { name, error: inspectable(error) });

@@ -8,7 +8,7 @@ import { Campaign, type Lead } from "./campaign.ts";
 import { lockRef, nameKey } from "./names.ts";
 import { electedStopMs } from "./term.ts";
 
-/** Options of `node.elect`. */
+/** Options of `node.lead`. */
 export interface ElectionOptions extends SpaceOptions {
   /**
    * How long the other nodes wait after the leader has crashed or was cut off, in milliseconds,
@@ -19,7 +19,7 @@ export interface ElectionOptions extends SpaceOptions {
   readonly leaseMs?: number | undefined;
   /**
    * Withdraws this node from the election when it aborts. If the function is running here, its
-   * signal aborts too.
+   * signal aborts too, and the next node takes over. The call then rejects with the reason.
    */
   readonly signal?: AbortSignal | undefined;
   /**
@@ -59,19 +59,17 @@ export class Campaigns {
   }
 
   /**
-   * Takes part in an election until `lead` has returned while this node still led, and resolves with its result. It
-   * rejects when it is stopped, with the reason, or with a `TypeError` if `lead` has only started its work. Nobody has to
-   * handle those rejections.
+   * Takes part in an election until it is stopped, and then rejects with the reason. Nobody has to handle that.
    *
    * @param runningWork - returns what a closing node lets finish before it stops the campaign, if there is anything.
    * @throws at once for invalid arguments, if the name is in use on this node, and after `close`.
    */
-  start<Result>(
+  start(
     name: string,
-    lead: Lead<Result>,
+    lead: Lead,
     { leaseMs, signal, space, spread = false }: ElectionOptions,
     runningWork: () => Promise<void> | undefined = () => undefined,
-  ): Promise<Result> {
+  ): Promise<never> {
     const key = nameKey(`the ${this.#noun}`, name);
     const collection = lockRef(this.#collection, { sort: this.#noun, name }, { space });
     const request = { collection, key, leaseMs: checkLeaseMs(leaseMs) };
@@ -97,7 +95,7 @@ export class Campaigns {
       ownsWork: this.#noun === "election",
       stopped: stop.signal,
     });
-    const run = async (): Promise<Result> => {
+    const run = async (): Promise<never> => {
       // The function of a call that was just stopped may still be running.
       await earlier?.done.catch(() => {});
       return campaign.run(lead);
@@ -113,7 +111,7 @@ export class Campaigns {
       await waitAtMost(clock, stopMs, released);
       campaign.abandonTerm();
     });
-    const done: Promise<Result> = detached(run).finally(() => {
+    const done: Promise<never> = detached(run).finally(() => {
       listening[Symbol.dispose]();
       if (this.#running.get(name)?.stop === stop) this.#running.delete(name);
     });

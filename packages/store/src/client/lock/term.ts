@@ -1,10 +1,8 @@
 import { isMosaikError, MosaikError, type Timer } from "@mosaik/primitives";
-import { interrupt, type LeaderRun, onAbort } from "@mosaik/primitives/internal";
+import { interrupt, LeaderRun, onAbort } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
-import { createLeaderRun } from "@mosaik/transport/internal";
 import { electedStop } from "../../config.ts";
 import type { Lease } from "../leases.ts";
-import { ElectionBlocked } from "../problems.ts";
 
 /** How long an elected function may take to end after its signal has aborted, in milliseconds. */
 export function electedStopMs(leaseMs: number): number {
@@ -13,7 +11,7 @@ export function electedStopMs(leaseMs: number): number {
 
 /** What a {@link Term} needs. */
 interface TermInit {
-  readonly context: Pick<ServiceContext, "clock" | "log" | "diagnostics" | "lifecycle">;
+  readonly context: Pick<ServiceContext, "clock" | "log" | "lifecycle">;
   readonly name: string;
   /** Names the election in messages. */
   readonly title: string;
@@ -35,8 +33,7 @@ type Phase =
   | { readonly state: "stopping"; readonly patience: Patience }
   /** The function has ended. The lock is kept until the handlers of its work have ended too, or the timer has expired. */
   | { readonly state: "draining"; readonly patience: Patience; readonly losing: Disposable }
-  /** The lease has been given up, but the function is still running, and keeps its node from standing again. */
-  | { readonly state: "abandoned"; readonly problems: Disposable }
+  /** The lease has been given up. The function may still be running. */
   | { readonly state: "ended" };
 
 /** One run of an elected function. It decides when the function's signal aborts, and when the lock passes on. */
@@ -47,16 +44,12 @@ export class Term {
   readonly #released = Promise.withResolvers<void>();
   #phase: Phase = { state: "leading" };
   #leader: LeaderRun | undefined;
-  #hasSteppedDown = false;
 
   constructor(init: TermInit) {
     this.#init = init;
     // The cause may be an error of the application, whose rejections must not be ignored.
-    const leave = (cause: unknown): void => {
+    const leave = (cause: unknown): void =>
       this.#stop(new MosaikError("CLOSED", `this node has left ${init.title}`, { cause }));
-      // A node that has left is no longer kept from standing again.
-      if (this.#phase.state === "abandoned") this.#phase.problems[Symbol.dispose]();
-    };
     this.#listeners = [
       onAbort(init.stopped, leave),
       onAbort(init.lease.signal, (reason) => this.#stop(reason)),
@@ -67,11 +60,6 @@ export class Term {
     return this.#controller.signal;
   }
 
-  /** True if the lease was lost or the leader has stepped down. A function that returns then has not finished its work. */
-  get isInterrupted(): boolean {
-    return this.#hasSteppedDown || !this.#init.lease.isHeld;
-  }
-
   /** Resolves when the lease has been given up. */
   get released(): Promise<void> {
     return this.#released.promise;
@@ -80,10 +68,12 @@ export class Term {
   /** Creates the run that owns the work which the function starts. */
   createLeaderRun(identity: LeaderRun["identity"]): LeaderRun {
     const { context, title, lease, leaseMs } = this.#init;
-    this.#leader = createLeaderRun(context, {
+    this.#leader = new LeaderRun({
+      log: context.log,
+      lifecycle: context.lifecycle,
       title: `the function of ${title}`,
       identity,
-      controller: this.#controller,
+      interrupted: this.signal,
       isLost: () => !lease.isHeld,
       stopMs: electedStopMs(leaseMs),
     });
@@ -92,35 +82,29 @@ export class Term {
 
   /** Stops the function in favour of a better candidate. */
   stepDown(): void {
-    if (this.#phase.state !== "leading") return;
-    this.#hasSteppedDown = true;
     this.#stop(new MosaikError("CLOSED", `${this.#init.title} moves to another node`));
   }
 
   /** Gives the lease up while the function, whose signal has aborted, or a handler of its work is still running. */
   abandon(): void {
-    const { context, name, title, stopped } = this.#init;
-    if (this.#phase.state === "draining") {
-      const message = `the work of ${title} is slow to end, so its handlers may now run beside those of another node`;
-      context.log.warn(message, { name });
-      this.#release({ state: "ended" });
-    }
-    if (this.#phase.state !== "stopping") return;
-    const message = `the function of ${title} ignores its signal or is slow to end, so it may now run beside that of another node`;
+    const { context, name, title } = this.#init;
+    const { state } = this.#phase;
+    if (state !== "stopping" && state !== "draining") return;
+    const message =
+      state === "stopping"
+        ? `the function of ${title} ignores its signal or is slow to end, so it may now run beside that of another node`
+        : `the work of ${title} is slow to end, so its handlers may now run beside those of another node`;
     context.log.warn(message, { name });
-    const problems = context.diagnostics.problems();
-    const blocked = `this node cannot stand again in ${title} until its function has ended: end the function when its signal aborts`;
-    if (!stopped.aborted) problems.set(ElectionBlocked, { name }, blocked);
-    this.#release({ state: "abandoned", problems });
+    this.#release();
   }
 
-  /** Called when the function has ended. */
+  /** Called when the function has thrown, or has ended after its signal has aborted. */
   end(): void {
     for (const listener of this.#listeners) listener[Symbol.dispose]();
     // Work that the function has left running must stop before the next node starts.
-    interrupt(this.#controller, new MosaikError("CLOSED", "the function has ended"));
+    interrupt(this.#controller, new MosaikError("CLOSED", "the function has failed"));
     const { lease } = this.#init;
-    const release = (): void => this.#release({ state: "ended" });
+    const release = (): void => this.#release();
     if (this.#leader === undefined || this.#leader.hasEnded || !lease.isHeld) return release();
     const patience =
       this.#phase.state === "stopping" ? this.#phase.patience : this.#beginPatience();
@@ -149,15 +133,14 @@ export class Term {
     return { timer, busy };
   }
 
-  #release(next: Phase): void {
+  #release(): void {
     if (this.#phase.state === "ended") return;
     if (this.#phase.state === "stopping" || this.#phase.state === "draining") {
       this.#phase.patience.timer.cancel();
       this.#phase.patience.busy?.[Symbol.dispose]();
     }
     if (this.#phase.state === "draining") this.#phase.losing[Symbol.dispose]();
-    if (this.#phase.state === "abandoned") this.#phase.problems[Symbol.dispose]();
-    this.#phase = next;
+    this.#phase = { state: "ended" };
     // The client sends this before it closes, so the next node starts at once.
     void this.#init.lease.release();
     this.#released.resolve();

@@ -34,7 +34,7 @@ import {
 
 /** The locks of `node.lock`. */
 export const locksCollection: CollectionRef = { name: "mosaik/locks", kind: "lock", codec: "" };
-/** The locks of `node.elect`. */
+/** The locks of `node.lead`. */
 export const electionsCollection: CollectionRef = { ...locksCollection, name: "mosaik/elections" };
 /** The locks that decide which node runs a schedule of `node.schedule`. */
 export const schedulersCollection: CollectionRef = {

@@ -91,6 +91,7 @@ export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> 
     const queue = init.queue.name;
     const owned = adoptWork({
       name: `the worker of the queue "${queue}"`,
+      hasOwnLease: true,
       signal: init.signal,
       close: (stopMs) => this.close({ timeoutMs: Math.max(stopMs, closeTimeoutMsDefault) }),
     });

@@ -45,7 +45,7 @@ const claimantsMax = 1_024;
 /** A lock or an election that is held or waited for. */
 export interface LockReport {
   readonly name: string;
-  /** Whether the lock belongs to `node.lock`, to `node.elect`, or to a `node.schedule` schedule. */
+  /** Whether the lock belongs to `node.lock`, to `node.lead`, or to a `node.schedule` schedule. */
   readonly kind: LockSort;
   /** The current holder. For a few seconds after a restore, there is no holder. */
   readonly holder?: {

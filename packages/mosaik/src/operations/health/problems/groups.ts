@@ -268,14 +268,6 @@ function alarms(snapshot: NetworkSnapshot): FoundProblem[] {
         remedy: "repair or replace its disk, and stop no other member until then",
       });
     }
-    if (kind === "hung-lead") {
-      return found({
-        ...common,
-        kind: "group.lead-hung",
-        names: { NODE: name, GROUP: group.name },
-        remedy: "restart the node, and give the requests of that function its signal or a timeout",
-      });
-    }
     const diskRemedy = diskRemedies.get(kind);
     return found({
       ...common,
