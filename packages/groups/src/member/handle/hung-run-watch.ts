@@ -1,14 +1,13 @@
 import type { Clock, Timer, Watch } from "@mosaik/primitives";
-import type { LeaderRun } from "@mosaik/primitives/internal";
 import { hungLeaderWaitsMs } from "../../config.ts";
-import type { GroupStatus } from "../../groups.ts";
-import type { LeaderWork } from "./leader-work.ts";
 
 interface HungRunWatchInit {
   readonly clock: Clock;
-  readonly status: Watch<GroupStatus>;
-  readonly work: LeaderWork;
-  readonly leader: LeaderRun;
+  readonly status: Watch<{ readonly isLeader: boolean }>;
+  /** True during a planned hand-over. */
+  readonly isPaused: Watch<boolean>;
+  /** Whether the run is waiting for a transfer that it has asked for. */
+  readonly awaitsTransfer: () => boolean;
   /** Hands over to the next voter. It never rejects. */
   readonly giveWay: () => Promise<void>;
 }
@@ -28,7 +27,7 @@ export class HungRunWatch implements Disposable {
   constructor(init: HungRunWatchInit) {
     this.#init = init;
     const review = (): void => this.#review();
-    this.#watching = [init.status.subscribe(review), init.work.isPaused.subscribe(review)];
+    this.#watching = [init.status.subscribe(review), init.isPaused.subscribe(review)];
     review();
   }
 
@@ -39,8 +38,8 @@ export class HungRunWatch implements Disposable {
   }
 
   #review(): void {
-    const { clock, status, work } = this.#init;
-    if (this.#state === "watching" && status.value.isLeader && !work.isPaused.value) {
+    const { clock, status, isPaused } = this.#init;
+    if (this.#state === "watching" && status.value.isLeader && !isPaused.value) {
       const waitMs = hungLeaderWaitsMs.first[this.#attempts] ?? hungLeaderWaitsMs.later;
       this.#timer ??= clock.after(waitMs, () => void this.#giveWay());
     } else {
@@ -50,10 +49,10 @@ export class HungRunWatch implements Disposable {
   }
 
   async #giveWay(): Promise<void> {
-    const { work, leader, giveWay } = this.#init;
+    const { awaitsTransfer, giveWay } = this.#init;
     this.#timer = undefined;
     // A function that waits for its own transfer ends with that transfer's timeout.
-    if (work.awaitsTransfer(leader)) return this.#review();
+    if (awaitsTransfer()) return this.#review();
     this.#state = "giving-way";
     this.#attempts++;
     await giveWay();

@@ -117,8 +117,8 @@ function giveWayIfHung(init: LeadInit, leader: LeaderRun, stopped: AbortSignal):
   return new HungRunWatch({
     clock: context.clock,
     status: group.overview,
-    work,
-    leader,
+    isPaused: work.isPaused,
+    awaitsTransfer: () => work.awaitsTransfer(leader),
     giveWay: () => {
       const message = "this leader tries to hand over, because an earlier run of lead() hangs";
       context.log.warn(message, { group: group.id, term: leader.identity.token });

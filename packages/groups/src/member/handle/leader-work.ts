@@ -129,7 +129,9 @@ export class LeaderWork {
     const runs = [...this.#runs].filter((run) => handle === undefined || run.handle === handle);
     if (runs.length === 0) return undefined;
     asker?.asksForHandOver();
-    return Promise.all(runs.map(({ over }) => over));
+    const ended = Promise.all(runs.map(({ over }) => over));
+    // Commands leave at the end of a turn. Those that a listener of the signal has sent must still get into this term.
+    return ended.then(() => new Promise<void>((resolve) => this.#init.context.clock.soon(resolve)));
   }
 
   /** Tells the functions to stop. They start again after the last pause, if this member still leads. */
