@@ -39,10 +39,10 @@ test.skipIf(postgresVersion() === undefined)(
     expect(unreachable.err).not.toContain("hidden");
 
     await pool.query(outboxSql());
-    const { data, elect, discovery } = node;
+    const { data, lead, discovery } = node;
     const client = await pool.connect();
     await client.query("BEGIN");
-    await createOutbox({ network: "former", data, elect, discovery }).add(client, Mails, "ann");
+    await createOutbox({ network: "former", data, lead, discovery }).add(client, Mails, "ann");
     await client.query("COMMIT");
     client.release();
     createOutbox(node).relay(pool);

@@ -329,7 +329,7 @@ test("a move is shown, keeps backups away, and is called off by hand or when its
 test("the plan of a move warns of elections and schedules that do not exist", async () => {
   const stop = new AbortController();
   const elected = Promise.withResolvers<void>();
-  const leading = client.elect(
+  const leading = client.lead(
     "mailer",
     async ({ signal }) => {
       elected.resolve();

@@ -14,7 +14,7 @@ const Feed = defineFunction("feed", { output: itemsOf() });
 
 const never = (): Promise<never> => new Promise(() => {});
 
-/** Runs a leader's function that calls `open` and then waits for its signal. */
+/** Runs a leader's function that only calls `open`. */
 function lead(token: number, open: () => void, { id = "sequencer", stopMs = 5_000 } = {}) {
   const controller = new AbortController();
   let isLost = false;
@@ -23,15 +23,11 @@ function lead(token: number, open: () => void, { id = "sequencer", stopMs = 5_00
     lifecycle: { isClosing: false },
     title: "the function",
     identity: { id, token },
-    controller,
+    interrupted: controller.signal,
     isLost: () => isLost,
     stopMs,
-    onMisuse: () => {},
   });
-  void run.call(() => {
-    open();
-    return new Promise((resolve) => controller.signal.addEventListener("abort", resolve));
-  });
+  void run.call(open);
   const lose = (): void => {
     isLost = true;
     controller.abort();

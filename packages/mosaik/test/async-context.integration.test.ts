@@ -77,7 +77,7 @@ test("no callback runs in the context of a request, and each request keeps its o
     await tally.when.online();
     const [sales, count] = [node.streams.produce(Sales), node.views.fold(Count)];
     const [elected, scheduled] = [Promise.withResolvers<true>(), Promise.withResolvers<true>()];
-    void node.elect("leader", ({ signal }) => {
+    void node.lead("leader", ({ signal }) => {
       elected.resolve(note("elected function"));
       return new Promise((resolve) => {
         signal.addEventListener("abort", () => resolve(note("abort listener")));

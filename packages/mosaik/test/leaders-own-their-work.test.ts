@@ -25,13 +25,14 @@ const Price = defineFunction("price", { output: schema });
 const Idle = defineMachine("idle", { initial: () => ({}), commands: {}, apply: {} });
 
 async function start() {
-  const lines: string[] = [];
+  const [lines, infos]: [string[], string[]] = [[], []];
   const log = createLogger((level, _name, text) => {
     if (level === "warn" || level === "error") lines.push(`${level}: ${text}`);
+    if (level === "info") infos.push(text);
   });
   const cluster = await createTestCluster({ dataNodes: 1, log });
   const [node, other] = [await cluster.addNode({ hasDisk: true }), await cluster.addNode()];
-  return { cluster, node, other, lines, [Symbol.asyncDispose]: () => cluster.close() };
+  return { cluster, node, other, lines, infos, [Symbol.asyncDispose]: () => cluster.close() };
 }
 
 const aborted = (signal: AbortSignal) => new Promise((resolve) => onAbort(signal, resolve));
@@ -97,9 +98,9 @@ type Lead = (
 ) => Promise<{ readonly done: Promise<unknown> }>;
 
 const leaderships: [string, Lead][] = [
-  ["elect", async (node, run, options) => ({ done: node.elect("boss", run, options) })],
+  ["node.lead", async (node, run, options) => ({ done: node.lead("boss", run, options) })],
   [
-    "lead",
+    "group.lead",
     async (node, run, options) => {
       const group = await node.groups.join(Idle, { key: createGroupKey(), founders: 1 });
       await group.when.isLeader();
@@ -114,7 +115,7 @@ describe.each(leaderships)("the function of %s", (_, lead) => {
     { tags: "slow" },
     async (name, kind) => {
       await using started = await start();
-      const { cluster, node, other, lines } = started;
+      const { cluster, node, other, infos } = started;
       const feed = await kind.feed(other);
       const stop = new AbortController();
       const inLeadership: boolean[] = [];
@@ -133,75 +134,102 @@ describe.each(leaderships)("the function of %s", (_, lead) => {
       feed();
       await cluster.advance(2_000);
       expect(inLeadership).toEqual([true]);
-      expect(lines).toContainEqual(expect.stringMatching(`${name}.* was closed.* node.outside`));
+      expect(infos).toContainEqual(expect.stringMatching(`${name}.* closes, because it belongs`));
     },
   );
 
-  test.each(kinds)("must not only start %s", async (name, kind) => {
+  test.each(kinds)("keeps %s after it has returned, until it is stopped", async (_, kind) => {
     await using started = await start();
-    const { cluster, node, other, lines } = started;
+    const { cluster, node, other, lines, infos } = started;
     const feed = await kind.feed(other);
+    const stop = new AbortController();
     let [runs, handled] = [0, 0];
-    const { done } = await lead(node, () => {
-      runs++;
-      return kind.open(node, () => void handled++);
-    });
-    const error = await done.catch((thrown: unknown) => thrown);
-    expect(error).toBeInstanceOf(TypeError);
-    expect(String(error)).toMatch(new RegExp(`has returned before .*${name}.* node.outside`));
+    const run = () => ++runs && kind.open(node, () => void handled++);
+    const { done } = await lead(node, run, { signal: stop.signal });
+    await cluster.advance(2_000);
     feed();
-    await cluster.advance(5_000);
-    expect({ runs, handled }).toEqual({ runs: 1, handled: 0 });
-    expect(lines).toContainEqual(expect.stringMatching(/^error: .*has returned before/));
-    expect(node.status.value.problems).toContainEqual(
-      expect.objectContaining({ name: "leader.returned" }),
-    );
+    await cluster.advance(2_000);
+    stop.abort("enough");
+    expect(await done.catch((reason: unknown) => reason)).toBe("enough");
+    feed();
+    await cluster.advance(2_000);
+    expect({ runs, handled }).toEqual({ runs: 1, handled: 1 });
+    expect([...lines, ...infos].filter((line) => /has returned|outside/.test(line))).toEqual([]);
   });
 
-  test("fails the test if it only starts its work and nobody looks at the promise", async () => {
-    const { cluster, node } = await start();
-    const unhandled: unknown[] = [];
-    const listeners = process.listeners("unhandledRejection");
-    process.removeAllListeners("unhandledRejection");
-    process.on("unhandledRejection", (error) => unhandled.push(error));
-    try {
-      await lead(node, async () => void (await node.open(Mails)).work(() => {}));
+  test.each(kinds)(
+    "cannot open %s from a timer after its end",
+    { tags: "slow" },
+    async (name, kind) => {
+      await using started = await start();
+      const { cluster, node, other, lines } = started;
+      const feed = await kind.feed(other);
+      const stop = new AbortController();
+      let handled = 0;
+      const run = () => {
+        void node.sleep(1_000).then(() => kind.open(node, () => void handled++));
+        stop.abort();
+      };
+      await lead(node, run, { signal: stop.signal });
+      await cluster.advance(3_000);
+      feed();
       await cluster.advance(2_000);
-      await expect(cluster.close()).rejects.toThrow(/has returned before its signal/);
-    } finally {
-      process.removeAllListeners("unhandledRejection");
-      for (const listener of listeners) process.on("unhandledRejection", listener);
-    }
-    expect(unhandled).toEqual([expect.any(TypeError)]);
-  });
+      expect(handled).toBe(0);
+      expect(lines).toContainEqual(
+        expect.stringMatching(`^warn: .*${name}.* at once.* node.outside`),
+      );
+    },
+  );
 
-  test("may return if its work is closing, has its signal, is outside, or is no worker", async () => {
+  test("owns what its timers open, but not what it opens outside", async () => {
     await using started = await start();
-    const { cluster, node, lines } = started;
+    const { cluster, node, lines, infos } = started;
     const mails = await node.open(Mails);
+    const stop = new AbortController();
     const handled: string[] = [];
-    const { done } = await lead(node, async ({ signal }) => {
+    const run = async ({ signal }: { signal: AbortSignal }) => {
       void mails.work(() => void handled.push("closed")).close();
-      void node.streams.work(Ticks, "readers", () => {}).close();
-      mails.work(() => void handled.push("signal"), { signal });
-      mails.work(() => void handled.push("derived"), { signal: AbortSignal.any([signal]) });
       await node.outside(async () => {
         await node.sleep(10);
         mails.work(() => void handled.push(currentLeadership() ? "inside" : "outside"));
       });
-      void node.sleep(1_000).then(() => node.functions.serve(Price, () => 7));
+      void node.sleep(100).then(() => node.functions.serve(Price, () => 7));
+      // A worker that has the signal ends as intended, so it needs no warning.
+      onAbort(signal, () => mails.work(() => void handled.push("late"), { signal }));
       node.streams.produce(Ticks);
       node.streams.consume(Ticks);
       void node.topics.subscribe(News, "a");
-      return "result";
-    });
-    expect(await done).toBe("result");
+    };
+    await lead(node, run, { signal: stop.signal });
     await cluster.advance(2_000);
+    expect(await node.functions.call(Price)).toBe(7);
+    stop.abort();
     for (const mail of [1, 2, 3]) await mails.waitFor(await mails.add(mail));
     expect(handled).toEqual(["outside", "outside", "outside"]);
-    expect(await node.functions.call(Price)).toBe(7);
-    expect(lines.filter((line) => /leader|returned/.test(line))).toEqual([]);
+    expect(infos.filter((line) => line.includes("the function of"))).toEqual([
+      expect.stringContaining("has returned with no worker or served function open"),
+      expect.stringContaining('"price" closes'),
+    ]);
+    expect(lines.filter((line) => line.includes("leader"))).toEqual([]);
   });
+});
+
+test("a call of node.lead with a bad argument fails the test if nobody looks at the promise", async () => {
+  const { cluster, node } = await start();
+  const unhandled: unknown[] = [];
+  const listeners = process.listeners("unhandledRejection");
+  process.removeAllListeners("unhandledRejection");
+  process.on("unhandledRejection", (error) => unhandled.push(error));
+  try {
+    // @ts-expect-error: the option is misspelt
+    void node.lead("boss", () => {}, { lease: 1_000 });
+    await cluster.advance(2_000);
+    await expect(cluster.close()).rejects.toThrow(/has no option "lease"/);
+  } finally {
+    process.removeAllListeners("unhandledRejection");
+    for (const listener of listeners) process.on("unhandledRejection", listener);
+  }
+  expect(unhandled).toEqual([expect.any(TypeError)]);
 });
 
 describe("a planned hand-over of an election", () => {
@@ -217,17 +245,17 @@ describe("a planned hand-over of an election", () => {
       if (how === "withdraws") stop.abort();
       else void node.close();
       // The handler that causes the hand-over may wait for the election.
-      await done;
+      await done.catch(() => {});
       await node.sleep(handlerMs);
       hasFinished = true;
     };
-    const done = node.elect(
+    const done = node.lead(
       "boss",
       ({ signal }) => kind.open(node, handle).then(() => aborted(signal)),
       { signal: stop.signal, leaseMs: 6_000 },
     );
     await cluster.advance(2_000);
-    void other.elect("boss", () => {
+    void other.lead("boss", () => {
       succeededAt = Number(cluster.now());
     });
     await cluster.advance(500);
@@ -262,7 +290,7 @@ describe("a planned hand-over of an election", () => {
         await node.sleep(2_000);
         events.push("finished");
       });
-    void node.elect(
+    void node.lead(
       "boss",
       ({ signal }) => {
         work();
@@ -271,7 +299,7 @@ describe("a planned hand-over of an election", () => {
       { signal: stop.signal },
     );
     await cluster.advance(1_000);
-    void other.elect("boss", () => void events.push("successor"));
+    void other.lead("boss", () => void events.push("successor"));
     await mails.add(3_600_000);
     await mails.add(1_000);
     await cluster.advance(3_200);
@@ -289,7 +317,7 @@ describe("a planned hand-over of an election", () => {
           reason = error;
         }),
       );
-    void node.elect("boss", ({ signal }) => {
+    void node.lead("boss", ({ signal }) => {
       work();
       return aborted(signal);
     });
@@ -315,7 +343,7 @@ describe.each(kinds.slice(0, 3))("a function that closes %s once it is told to s
         return forever();
       };
       let closeMs = Number.NaN;
-      void node.elect(
+      void node.lead(
         "boss",
         async ({ signal }) => {
           const worker = await kind.open(node, handle);
@@ -334,27 +362,6 @@ describe.each(kinds.slice(0, 3))("a function that closes %s once it is told to s
   );
 });
 
-test("another call of lead() does not clear the problem of a function that has returned too early", async () => {
-  await using started = await start();
-  const { cluster, node } = started;
-  const group = await node.groups.join(Idle, { key: createGroupKey(), founders: 1 });
-  const problems = () => node.status.value.problems.map(({ name }) => name);
-  let runs = 0;
-  void group.lead(async ({ signal }) => {
-    if (++runs > 1) return aborted(signal);
-    await node.sleep(1_000);
-    throw new Error("once");
-  });
-  await group.when.isLeader();
-  const failure = group.lead(() => void node.functions.serve(Price, () => 1)).catch(String);
-  await cluster.advance(3_000);
-  expect(await failure).toMatch(/^TypeError/);
-  expect([runs, problems()]).toEqual([2, ["leader.returned"]]);
-  void group.lead(({ signal }) => aborted(signal));
-  await cluster.advance(1_000);
-  expect(problems()).toEqual([]);
-});
-
 test("a leader that has lost its lease takes no more jobs, and opens nothing new", {
   tags: "slow",
 }, async () => {
@@ -364,7 +371,7 @@ test("a leader that has lost its lease takes no more jobs, and opens nothing new
   for (const candidate of [node, other]) {
     const mails = await candidate.open(Mails);
     const work = () => mails.work(() => void workers.add(candidate));
-    void candidate.elect("boss", async ({ signal }) => {
+    void candidate.lead("boss", async ({ signal }) => {
       work();
       await aborted(signal);
       work();
@@ -403,7 +410,7 @@ test("what a leader sets off for others does not run in its leadership", async (
       node.transaction(async (tx) => tx.open(Counts).set("b", note("transaction"))),
     ]),
   );
-  void node.elect("boss", async ({ signal }) => {
+  void node.lead("boss", async ({ signal }) => {
     const updating = counts.update("a", () => 1, { initial: 0 });
     const writing = node.transaction(async (tx) => tx.open(Counts).set("b", 1));
     leading.resolve();
@@ -421,13 +428,14 @@ test("what a leader sets off for others does not run in its leadership", async (
 
 test("node.outside() keeps the application's context, and refuses what is no function", async () => {
   await using started = await start();
-  const { node } = started;
+  const { cluster, node } = started;
   const tenant = new AsyncLocalStorage<string>();
   const look = () => [tenant.getStore(), currentLeadership() !== undefined];
-  const seen = await node.elect("boss", () =>
-    tenant.run("red", () => [look(), node.outside(look), look()]),
+  const seen = Promise.withResolvers<unknown>();
+  void node.lead("boss", () =>
+    seen.resolve(tenant.run("red", () => [look(), node.outside(look), look()])),
   );
-  expect(seen).toEqual([
+  expect(await cluster.advanceUntil(seen.promise)).toEqual([
     ["red", true],
     ["red", false],
     ["red", true],

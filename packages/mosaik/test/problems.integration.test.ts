@@ -156,7 +156,7 @@ test("misuse is a sentence that says what is allowed", async () => {
       () => any.open("x"),
       "the first argument of open() must be a definition made by defineMap(), defineQueue() or the like, got a string",
     ],
-    [() => any.elect("x"), "the second argument of elect must be a function, got undefined"],
+    [() => any.lead("x"), "the second argument of lead must be a function, got undefined"],
     [
       () => any.schedule("x", "* * * * *"),
       "the third argument of schedule must be a function, got undefined",

@@ -87,7 +87,7 @@ test.each<[owner: string, call: () => Promise<unknown>]>([
   ["query()", () => group.query("nothing", none, bad)],
   ["a group", () => group.configure(bad)],
   ["configure()", () => group.configure({}, bad)],
-  ["elect()", () => node.elect("job", () => {}, bad)],
+  ["lead()", () => node.lead("job", () => {}, bad)],
   ["lock()", () => node.lock("job", bad)],
   ["transaction()", () => node.transaction(() => {}, bad)],
   ["list()", () => node.data.list(bad)],

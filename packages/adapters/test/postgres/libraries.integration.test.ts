@@ -131,8 +131,8 @@ describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () 
     ])(
       "failed call: it rejects with $code, and the commit throws too",
       async ({ code, name, value, reason }) => {
-        const { data, elect, discovery } = node;
-        const mistaken = createOutbox({ network: name, data, elect, discovery });
+        const { data, lead, discovery } = node;
+        const mistaken = createOutbox({ network: name, data, lead, discovery });
         const committing = library.transaction(async (tx) => {
           await order(tx);
           await add(tx, "good");

@@ -18,7 +18,7 @@ beforeEach(resetDatabase);
 const startWithData = (seed: number) => createTestNode({ seed, log: silentLogger });
 
 function renamed(node: TestNode, name: string): OutboxNode {
-  return { network: name, data: node.data, elect: node.elect, discovery: node.discovery };
+  return { network: name, data: node.data, lead: node.lead, discovery: node.discovery };
 }
 
 const send = (node: OutboxNode, queue = Mails) =>

@@ -143,8 +143,8 @@ describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () 
 
   it("gives a new table to only one of two networks whose first transactions overlap", async () => {
     await pool.query("DELETE FROM mosaik.outbox_owner");
-    const { data, elect, discovery } = node;
-    const blog = createOutbox({ network: "blog", data, elect, discovery });
+    const { data, lead, discovery } = node;
+    const blog = createOutbox({ network: "blog", data, lead, discovery });
     let second: Promise<unknown> | undefined;
     await transact(pool, async (tx) => {
       await outbox.add(tx, Mails, "first");

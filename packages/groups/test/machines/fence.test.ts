@@ -1,9 +1,8 @@
-import { adoptWork, onAbort, outside } from "@mosaik/primitives/internal";
+import { adoptWork, outside } from "@mosaik/primitives/internal";
 import { expect, it } from "vitest";
 import { type HostNetwork, read, withHosts } from "./hosts.ts";
 import { Notes, type NotesGroup, startTrio } from "./notes.ts";
 
-const aborted = (signal: AbortSignal) => new Promise((resolve) => onAbort(signal, resolve));
 const texts = async (member: NotesGroup) => (await read(member)).map(({ text }) => text);
 const outcomeOf = (sent: Promise<unknown>) => sent.catch((error: unknown) => error);
 const refusal = { code: "CLOSED", message: expect.stringContaining("node.outside()") };
@@ -80,32 +79,60 @@ it(
     }),
 );
 
-it("a handler stays fenced until it ends, and a timer that outlives the function does not", () =>
+it("all code that a function has started stays fenced, except handlers with a lease of their own", () =>
   withHosts(async (network) => {
     const { leader, next } = await startTrio(network);
     const late = Promise.withResolvers<void>();
     const send = (text: string) => outcomeOf(late.promise.then(() => leader.execute("add", text)));
     const outcomes: unknown[] = [];
-    void leader.lead(async ({ signal }) => {
-      const owned = adoptWork({ name: "the worker", signal, close() {} });
-      const handled = owned?.runHandler(() => send("handler"));
-      outcomes.push(handled, send("timer"));
-      await aborted(signal);
+    void leader.lead(({ signal }) => {
+      const work = { name: "the worker", signal, close() {} };
+      outcomes.push(
+        adoptWork({ ...work, hasOwnLease: true })?.runHandler(() => send("job")),
+        adoptWork(work)?.runHandler(() => send("handler")),
+        send("timer"),
+      );
+      adoptWork(work)?.runHandler(() => void outcomes.push(send("timer of a handler")));
+      signal.addEventListener("abort", () => outcomes.push(send("listener")));
     });
     await network.until(() => outcomes.length > 0);
     await leader.transferLeadership();
     late.resolve();
-    expect(await Promise.all(outcomes)).toMatchObject([refusal, 1]);
-    expect(await texts(next)).toEqual(["timer"]);
+    expect(await Promise.all(outcomes)).toMatchObject([1, refusal, refusal, refusal, refusal]);
+    expect(await texts(next)).toEqual(["job"]);
+  }));
+
+it("commands that are still refused after the time of a hand-over are a problem", () =>
+  withHosts(async (network) => {
+    const { leader, leaderHost } = await startTrio(network);
+    const [soon, late] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const outcomes: unknown[] = [];
+    void leader.lead(() => {
+      for (const { promise } of [soon, late])
+        outcomes.push(outcomeOf(promise.then(() => leader.execute("add", "stale"))));
+    });
+    await network.until(() => outcomes.length > 0);
+    await leader.transferLeadership();
+    await network.sleep(4_000);
+    soon.resolve();
+    expect([await outcomes[0], leaderHost.problems]).toMatchObject([refusal, []]);
+    await network.sleep(1_000);
+    late.resolve();
+    const message = expect.stringContaining("shared sockets, servers and timers in node.outside()");
+    expect(await outcomes[1]).toMatchObject({ code: "CLOSED", message });
+    expect(leaderHost.node.status.value.problems).toMatchObject([
+      { name: "group.commands-fenced", message },
+    ]);
+    await leader.close();
+    expect(leaderHost.problems).toEqual([]);
   }));
 
 it("fenced commands share a log entry with each other and with other commands", () =>
   withHosts(async ({ host }) => {
     const member = await host.start(Notes);
-    await member.lead(() => {
-      const send = () => member.execute("add", "note");
-      return Promise.all(Array.from({ length: 16 }, (_, n) => (n % 4 ? send() : outside(send))));
-    });
+    const send = () => member.execute("add", "note");
+    const sendAll = () => Array.from({ length: 16 }, (_, n) => (n % 4 ? send() : outside(send)));
+    await new Promise((resolve) => void member.lead(() => resolve(Promise.all(sendAll()))));
     const positions = (await read(member)).map(({ position }) => position);
     expect([positions.length, new Set(positions).size]).toEqual([16, 1]);
   }));

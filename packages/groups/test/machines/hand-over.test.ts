@@ -25,11 +25,10 @@ async function sealOn(network: HostNetwork, members: readonly NotesGroup[], stop
       const run: Run = { member, token, signal, startMs: network.world.elapsedMs };
       runs.push(run);
       await aborted(signal);
-      if (run !== runs[0]) return "stopped";
+      if (run !== runs[0]) return;
       await (stopMs === Number.POSITIVE_INFINITY ? never : network.sleep(stopMs));
       await member.execute("add", "last block");
       run.endMs = network.world.elapsedMs;
-      return "stopped";
     }),
   );
   await network.until(() => runs.length === 1);
@@ -92,13 +91,30 @@ it.each(Object.entries(ways))(
     }),
 );
 
+it.each(Object.entries(ways))(
+  "in %s, a listener of the signal can commit although the function has returned",
+  (_, handOver) =>
+    withHosts(async (network) => {
+      const trio = await startTrio(network);
+      const { term } = trio.leader.status.value;
+      const save = () => trio.leader.execute("add", "saved").catch(() => {}); // it may close before the answer
+      void trio.leader.lead(({ signal }) => signal.addEventListener("abort", save));
+      await network.sleep(1);
+      await handOver(trio, network);
+      await network.until(() => trio.next.status.value.term > term);
+      expect(await read(trio.next)).toMatchObject([{ text: "saved", term }]);
+    }),
+);
+
 it("a reluctant leader lets its function finish before a normal voter takes over", () =>
   withHosts(async (network) => {
     const members = await network.startAll(() => Notes, { participation: "reluctant" });
     const { runs } = await sealOn(network, members, 700);
     const former = at(runs, 0);
     const normal = await at(network.hosts, (members.indexOf(former.member) + 1) % 3).start(Notes);
-    const startMs = await normal.lead(() => network.world.elapsedMs);
+    const startMs = await new Promise<number>(
+      (resolve) => void normal.lead(() => resolve(network.world.elapsedMs)),
+    );
     expect(startMs).toBeGreaterThanOrEqual(former.endMs ?? Number.NaN);
     expect(await read(normal)).toMatchObject([{ text: "last block", term: former.token }]);
   }));
@@ -203,19 +219,20 @@ it.each(Object.entries(ownRequests))(
     }),
 );
 
-it("lead settles with the result of its function if the handle closes during a transfer", () =>
+it("lead rejects after its function has ended if the handle closes during a transfer", () =>
   withHosts(async (network) => {
     const { leader } = await startTrio(network);
-    const { calls } = await sealOn(network, [leader], 700);
+    const { runs, calls } = await sealOn(network, [leader], 700);
     leader.transferLeadership().catch(() => {}); // it ends with the handle
     await leader.close();
-    expect(await at(calls, 0)).toBe("stopped");
+    await expect(at(calls, 0)).rejects.toMatchObject({ code: "CLOSED" });
+    expect(at(runs, 0).endMs).toBeDefined();
   }));
 
 describe("a member whose earlier run hangs", () => {
-  const alarmsOf = ({ status }: NotesGroup) => status.value.alarms.map(({ kind }) => kind);
+  const problemsOf = ({ node }: Host) => node.status.value.problems.map(({ name }) => name);
 
-  it("gives way five seconds after it has become the leader, and has an alarm until the run ends", () =>
+  it("gives way five seconds after it has become the leader, and has a problem until the run ends", () =>
     withHosts(async (network) => {
       const { leader, leaderHost } = await startTrio(network);
       const request = Promise.withResolvers<void>();
@@ -225,12 +242,14 @@ describe("a member whose earlier run hangs", () => {
       await network.sleep(10_000);
       await leader.transferLeadership(peerOfMember(leader));
       await network.sleep(4_900);
-      expect([leader.status.value.isLeader, alarmsOf(leader)]).toEqual([true, []]);
+      expect([leader.status.value.isLeader, problemsOf(leaderHost)]).toEqual([
+        true,
+        ["leader.hung"],
+      ]);
       await network.sleep(600);
-      expect([leader.status.value.isLeader, alarmsOf(leader)]).toEqual([false, ["hung-lead"]]);
-      expect(leaderHost.problems).toEqual(["group.alarm"]);
+      expect(leader.status.value.isLeader).toBe(false);
       request.resolve();
-      await network.until(() => alarmsOf(leader).length === 0, 100);
+      await network.until(() => problemsOf(leaderHost).length === 0, 100);
     }));
 
   it("gives way after a transfer that has failed", () =>
@@ -241,10 +260,10 @@ describe("a member whose earlier run hangs", () => {
       using _held = await holdDisk(trio);
       leader.transferLeadership(peerOfMember(next)).catch(() => {});
       await network.until(() => runs.length > 1, 20_000);
-      expect(alarmsOf(leader)).toEqual(["hung-lead"]);
+      expect(problemsOf(trio.leaderHost)).toContain("leader.hung");
     }));
 
-  it("leads for five seconds at a time if the runs of all members hang", () =>
+  it("gives way only once in five minutes if the runs of all members hang", () =>
     withHosts(async (network) => {
       const { members, leader } = await startTrio(network);
       for (const member of members) void member.lead(() => never);
@@ -255,7 +274,7 @@ describe("a member whose earlier run hangs", () => {
       }
       const { term } = leader.status.value;
       await network.sleep(32_000);
-      expect(leader.status.value.term - term).toBe(6);
-      expect(members.map(alarmsOf)).toEqual([["hung-lead"], ["hung-lead"], ["hung-lead"]]);
+      expect(leader.status.value.term - term).toBe(3);
+      expect(network.hosts.map(problemsOf)).toEqual(members.map(() => ["leader.hung"]));
     }));
 });

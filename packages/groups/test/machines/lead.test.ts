@@ -22,7 +22,8 @@ it("each leadership has a run with its term, which begins when the run before it
     const { term } = first.status.value;
     await network.until(() => runs.length === 1);
     await first.transferLeadership(peerOfMember(second));
-    expect(await second.lead(({ token }) => token)).toBeGreaterThan(term);
+    const next = await new Promise<GroupLeadership>((resolve) => void second.lead(resolve));
+    expect(next.token).toBeGreaterThan(term);
     await aborted(at(runs, 0).signal);
     await second.transferLeadership(peerOfMember(first));
     await first.when.isLeader();
@@ -33,17 +34,16 @@ it("each leadership has a run with its term, which begins when the run before it
     expect(runs.map(({ token }) => token)).toEqual([term, first.status.value.term]);
   }));
 
-it("a throw is retried after growing pauses, a return resolves, and the leader stays", () =>
-  withHosts(async ({ host, world }) => {
-    const member = await host.start(account());
+it("a throw is retried after growing pauses, a return ends nothing, and the leader stays", () =>
+  withHosts(async (network) => {
+    const member = await network.host.start(account());
     const runs: (GroupLeadership & { atMs: number })[] = [];
-    const result = await member.lead((run) => {
-      if (runs.push({ ...run, atMs: world.elapsedMs }) < 6) throw new Error("not yet");
-      return "done";
+    void member.lead((run) => {
+      if (runs.push({ ...run, atMs: network.world.elapsedMs }) < 6) throw new Error("not yet");
     });
-    expect(result).toBe("done");
+    await network.sleep(30_000);
     expect(at(runs, 5).atMs - at(runs, 4).atMs).toBeGreaterThanOrEqual(800);
-    expect(runs.every(({ signal }) => signal.aborted)).toBe(true);
+    expect(runs.map(({ signal }) => signal.aborted)).toEqual([true, true, true, true, true, false]);
     expect(member.status.value).toMatchObject({ isLeader: true, term: at(runs, 0).token });
   }));
 
@@ -60,7 +60,6 @@ it.each(["signal", "handle", "node"] as const)(
         await network.sleep(100);
         if (what !== "handle") await member.execute("withdraw", 1);
         state = "ended";
-        signal.throwIfAborted();
       };
       const leading = member.lead(run, { signal: stop.signal });
       await network.until(() => state === "running", 60_000);

@@ -73,25 +73,26 @@ it.each([
     const [leader] = await network.startAll(() => account());
     await leader.transferLeadership(peerOfMember(leader));
     const left = [...runSeconds];
-    const leading = leader.lead(async () => {
+    const working = Promise.withResolvers<void>();
+    void leader.lead(async () => {
       const seconds = left.shift();
-      if (seconds === undefined) return;
+      if (seconds === undefined) return working.resolve();
       await network.sleep(seconds * 1_000);
       throw error;
     });
-    await Promise.race([leading, leader.when.isFollower()]);
+    await Promise.race([working.promise, leader.when.isFollower()]);
     expect([left, leader.status.value.isLeader]).toEqual([[], stays]);
   }),
 );
 
-it("a failing leader without a successor keeps trying, and reports a problem until it succeeds", () =>
+it("a failing leader without a successor keeps trying, and reports a problem until it is stopped", () =>
   withHosts(async (network) => {
     const member = await network.host.start(account());
     const isReported = () =>
       network.host.node.status.value.problems.some(({ name }) => name === "handler.failing");
-    await member.lead(() => {
-      if (!isReported()) throw down;
-    });
+    const stop = new AbortController();
+    const run = () => (isReported() ? stop.abort("enough") : Promise.reject(down));
+    await expect(member.lead(run, { signal: stop.signal })).rejects.toBe("enough");
     await network.until(() => !isReported());
   }));
 

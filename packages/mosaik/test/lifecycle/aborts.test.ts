@@ -52,7 +52,7 @@ const starts: Record<string, (node: TestNode, handle: Handler, signal: AbortSign
     events.work("group", (_, run) => handle(run));
     await events.append(1);
   },
-  election: (node, handle, signal) => void node.elect("leader", handle, { signal }),
+  election: (node, handle, signal) => void node.lead("leader", handle, { signal }),
   schedule: (node, handle, signal) => void node.schedule("tick", "* * * * *", handle, { signal }),
   leader: async (node, handle, signal) => {
     const group = await node.groups.join(Idle, {

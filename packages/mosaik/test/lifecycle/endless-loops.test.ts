@@ -406,11 +406,11 @@ const starters: Record<string, (scene: Scene) => Running | Promise<Running>> = {
     untilClosed(await node.groups.join(Counter, { key: createGroupKey(), signal }), (group) =>
       group.execute("add", 1),
     ),
-  "lead()": async ({ node, signal }) => {
+  "group.lead()": async ({ node, signal }) => {
     const group = await node.groups.join(Counter, { key: createGroupKey() });
     return untilSettled(group.lead(leading, { signal }));
   },
-  "elect()": ({ node, signal }) => untilSettled(node.elect("leader", leading, { signal })),
+  "node.lead()": ({ node, signal }) => untilSettled(node.lead("leader", leading, { signal })),
   "schedule()": ({ node, signal }) =>
     untilSettled(node.schedule("report", "* * * * *", () => {}, { signal })),
   "fold() of a log": ({ node, signal }) =>

@@ -39,7 +39,7 @@ async function failWith(log: NodeOptions["log"], handler: () => never = chargeCa
     await using node = await createNode({ ...options, data: "memory", ...(log && { log }) });
     node.functions.serve(Charge, handler);
     await node.functions.call(Charge, null).catch(() => {});
-    void node.elect("100%s", chargeCard);
+    void node.lead("100%s", chargeCard);
     await cluster.world.sleep(100);
   };
   await cluster.world.settle(story());

@@ -95,7 +95,7 @@ const application = (edition: number): string => `
   const worker = node.streams.work(Orders, "shipping", () => note("item"));
   node.schedule("tick", "@yearly", () => {});
   const elected = Promise.withResolvers();
-  node.elect("leader", ({ signal }) => new Promise((resolve) => {
+  node.lead("leader", ({ signal }) => new Promise((resolve) => {
     elected.resolve();
     signal.onabort = () => resolve(note("abdication"));
   }));

@@ -174,7 +174,7 @@ test("node --watch restarts a data node with its folder, and the new process nee
     // Keep the full deadline, because a busy machine may need more than a second to close the folder.
     delete process.env.WATCH_REPORT_DEPENDENCIES;
     const node = await createNode({ network: "watched", listen: ["127.0.0.1:0"], dir: "data", closeOnSignals: true });
-    node.elect("leader", ({ signal }) => {
+    node.lead("leader", ({ signal }) => {
       console.log("elected " + node.peer);
       return new Promise((resolve) => signal.addEventListener("abort", resolve));
     }, { leaseMs: 600_000 });`);

@@ -106,9 +106,9 @@ const waits: Calls = {
       for await (const _ of await node.functions.call(Ticks, 1));
     };
   },
-  "elect() as the leader": async ({ node }) => {
+  "node.lead() as the leader": async ({ node }) => {
     let count = 0;
-    return () => node.elect(`importer-${count++}`, aborted);
+    return () => node.lead(`importer-${count++}`, aborted);
   },
   "schedule()": async ({ node }) => {
     let count = 0;
@@ -123,7 +123,7 @@ const waits: Calls = {
     const job = await jobs.add(1);
     return () => jobs.waitFor(job);
   },
-  "lead()": async ({ node }) => {
+  "group.lead()": async ({ node }) => {
     const group = await join(node);
     return () => group.lead(aborted);
   },
@@ -267,7 +267,7 @@ test("a terminating node keeps its lock for longer than a lease, and passes its 
   const lock = await node.lock("invoices", { leaseMs: 2_000 });
   const leaders: string[] = [];
   for (const [name, each] of Object.entries({ node, other })) {
-    void each.elect("importer", (leadership) => leaders.push(name) && aborted(leadership));
+    void each.lead("importer", (leadership) => leaders.push(name) && aborted(leadership));
     await cluster.world.sleep(100);
   }
   let isTaken = false;

@@ -9,7 +9,7 @@ import { Scene } from "../rights/scene.ts";
 const Ledger = defineMachine("ledger", { initial: () => ({}), apply: { touch: () => {} } });
 const key = GroupKey.of(new Uint8Array(32).fill(3));
 
-test("an operator's transfers make no unstable leader, but those of a failing lead() do", () => {
+test("an operator's transfers make no unstable leader, but those of a function of lead() do", () => {
   const scene = new Scene();
   return scene.play(async () => {
     const startMember = async () => {
@@ -39,18 +39,13 @@ test("an operator's transfers make no unstable leader, but those of a failing le
     expect(group.status.value.term).toBe(term + 5);
     expect(await titles()).toEqual([]);
 
-    // The function ignores its signal, so each member gives way whenever the lead returns to it.
     const stop = new AbortController();
-    const hung = Promise.withResolvers<void>();
-    for (const member of groups)
-      member.lead(() => hung.promise, { signal: stop.signal }).catch(() => {});
-    for (let transfers = 0; transfers < 3; transfers++) {
-      await inspection.act(StepDownAction, { group: group.id });
-      await scene.world.sleep(6_000);
+    for (const member of groups) {
+      const giveWay = () => scene.world.sleep(5_000).then(() => member.transferLeadership());
+      void member.lead(giveWay, { signal: stop.signal });
     }
     await scene.world.sleep(30_000);
     expect(await titles()).toContain("ledger keeps changing its leader");
     stop.abort();
-    hung.resolve();
   });
 });

@@ -168,7 +168,7 @@ export const roles = {
         if (!signal.aborted) await once(signal, "abort");
         led.delete(name);
       };
-      void node.elect(name, lead, { spread: true });
+      void node.lead(name, lead, { spread: true });
     }
     node.functions.serve(ListLed, () => [...led]);
   },

@@ -424,7 +424,7 @@ describe("a move", () => {
     const spaces = await twoSpaces();
     const { cluster, node, home } = spaces;
     const [tokens, times]: [number[], number[]] = [[], []];
-    void node.elect("importer", ({ token, signal }) => {
+    void node.lead("importer", ({ token, signal }) => {
       tokens.push(token);
       return new Promise((stop) => signal.addEventListener("abort", stop));
     });

@@ -127,7 +127,12 @@ test("a full default space records names until their reserve is used up", {
 describe("an election without a candidate", () => {
   /** Leads once, and returns the space in which that happened. */
   async function lead(node: TestNode, options: { space?: string }): Promise<string> {
-    await node.elect("importer", async () => {}, options);
+    const turn = new AbortController();
+    const leading = node.lead("importer", () => turn.abort("done"), {
+      ...options,
+      signal: turn.signal,
+    });
+    expect(await leading.catch((reason: unknown) => reason)).toBe("done");
     const subject = { sort: "election", name: "importer" } as const;
     return node.data.client.spaceOf({ name: "", subject, ...options });
   }

@@ -208,9 +208,9 @@ describe("a changed space", () => {
         leaders.push(name);
         return new Promise((stop) => signal.addEventListener("abort", stop));
       };
-    void node.elect("importer", lead("old"));
+    void node.lead("importer", lead("old"));
     await cluster.advanceUntil(() => leaders.length > 0);
-    void (await cluster.addNode()).elect("importer", lead("new"), { space });
+    void (await cluster.addNode()).lead("importer", lead("new"), { space });
     await cluster.advance(10_000);
     expect(leaders).toEqual(["old"]);
   });

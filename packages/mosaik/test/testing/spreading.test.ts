@@ -16,7 +16,7 @@ async function addCandidate(cluster: TestCluster) {
           await new Promise((ended) => signal.addEventListener("abort", ended));
           state.leads.delete(name);
         };
-        void node.elect(name, lead, { spread: true });
+        void node.lead(name, lead, { spread: true });
       }
     },
   });

@@ -4,6 +4,7 @@ import { abortable } from "@mosaik/primitives/internal";
 import { describe, expect, test } from "vitest";
 import type { Leadership } from "../../src/index.ts";
 import { type Client, type Cluster, inCluster, leaderOf } from "../cluster.ts";
+import { leadOnce } from "./lead-once.ts";
 
 const untilAborted = (signal: AbortSignal) => abortable(new Promise<never>(() => {}), signal);
 
@@ -26,10 +27,9 @@ class Election {
   }
 
   join(node: Client): Client {
-    void node.elect("importer", (leadership) => {
+    void node.lead("importer", (leadership) => {
       this.overlaps += this.leaders.length;
       this.terms.push({ ...leadership, node });
-      return untilAborted(leadership.signal);
     });
     return node;
   }
@@ -53,7 +53,7 @@ class Election {
   }
 }
 
-describe("node.elect", () => {
+describe("node.lead", () => {
   test.each([1, 2, 3])(
     "moves within 11 seconds when its node is also the leading data node and is killed (seed %i)",
     { tags: "slow" },
@@ -148,14 +148,14 @@ describe("node.elect", () => {
       await cluster.dataNode({ founders: "this-node" });
       const [first, second] = [await cluster.client(), await cluster.client()];
       const events: string[] = [];
-      const ended = first.elect("importer", async ({ signal }) => {
+      const ended = first.lead("importer", async ({ signal }) => {
         events.push("first started");
         await untilAborted(signal).catch(() => cluster.sleep(2_000));
         events.push("first ended");
         signal.throwIfAborted();
       });
       await cluster.until(() => events.length === 1);
-      const next = second.elect("importer", () => events.push("second started"));
+      const next = leadOnce(second, "importer", () => events.push("second started"));
       await cluster.sleep(1_000);
       const closing = first.close();
       await cluster.within(2_050, next);
@@ -174,7 +174,7 @@ describe("node.elect", () => {
       const second = await cluster.client();
       await second.data.list();
       const starts: string[] = [];
-      const result = first.elect("importer", async () => {
+      const result = leadOnce(first, "importer", async () => {
         if (starts.push("first") > 1) return "imported";
         await cluster.sleep(100);
         throw new Error("no file");
@@ -182,7 +182,7 @@ describe("node.elect", () => {
       await cluster.sleep(10);
       await cluster.within(
         200,
-        second.elect("importer", () => starts.push("second")),
+        leadOnce(second, "importer", () => starts.push("second")),
       );
       await cluster.sleep(500);
       expect(starts).toEqual(["first", "second"]);
@@ -200,14 +200,14 @@ describe("node.elect", () => {
         return new Promise<never>(() => {});
       };
       const stop = new AbortController();
-      void first.elect("importer", stubborn, { signal: stop.signal });
+      void first.lead("importer", stubborn, { signal: stop.signal });
       await cluster.until(() => starts === 1);
-      await expect(first.elect("importer", stubborn)).rejects.toThrow("already takes part");
+      await expect(first.lead("importer", stubborn)).rejects.toThrow("already takes part");
       stop.abort();
-      void first.elect("importer", stubborn);
+      void first.lead("importer", stubborn);
       await cluster.within(
         10_100,
-        second.elect("importer", () => {}),
+        leadOnce(second, "importer", () => {}),
       );
       await cluster.sleep(1_000);
       expect(starts).toBe(1);
@@ -221,7 +221,7 @@ describe("node.elect", () => {
       expect(
         await cluster.within(
           100,
-          node.elect("importer", () => "ran"),
+          leadOnce(node, "importer", () => "ran"),
         ),
       ).toBe("ran");
     }));

@@ -22,13 +22,13 @@ test.each(["returns", "throws"])(
       const { log, lines } = recordingLogger();
       const node = await cluster.client({ log });
       let terms = 0;
-      const lead = (): string => {
-        if (++terms > 1) return "in time";
+      const lead = (): void => {
+        if (++terms > 1) return;
         block(node);
         if (how === "throws") throw new Error("too late");
-        return "too late";
       };
-      expect(await node.elect("importer", lead, { leaseMs })).toBe("in time");
+      void node.lead("importer", lead, { leaseMs });
+      await cluster.until(() => terms === 2);
       expect(lines.filter(([message]) => message.includes("failed"))).toEqual(
         how === "throws"
           ? [[expect.stringContaining("while it was stopping"), expect.anything()]]

@@ -9,7 +9,7 @@ const aborted = (signal: AbortSignal) =>
 /** A node that stands for all names. Its functions return when their signals abort. */
 async function candidate(cluster: Cluster, options: ElectionOptions = { spread: true }) {
   const node: Client = await cluster.client();
-  const state = { node, leads: new Set<string>(), starts: 0, results: 0, isBroken: false };
+  const state = { node, leads: new Set<string>(), starts: 0, ends: 0, isBroken: false };
   for (const name of names) {
     const lead = async ({ signal }: { signal: AbortSignal }) => {
       state.starts++;
@@ -18,10 +18,7 @@ async function candidate(cluster: Cluster, options: ElectionOptions = { spread: 
       await aborted(signal);
       state.leads.delete(name);
     };
-    node.elect(name, lead, options).then(
-      () => state.results++,
-      () => {},
-    );
+    node.lead(name, lead, options).catch(() => state.ends++);
   }
   return state;
 }
@@ -48,8 +45,8 @@ describe("an election with spread", () => {
         expect([share > 0, first.leads.size]).toEqual([true, names.length - share]);
         await cluster.sleep(30_000);
         expect([first.starts, second.starts]).toEqual([names.length, share]);
-        // A function that has stepped down has not finished, and takes over again.
-        expect(first.results).toBe(0);
+        // A leader that has stepped down still stands, and takes over again.
+        expect(first.ends).toBe(0);
         await second.node.close();
         await cluster.until(() => first.leads.size === names.length, 1_000);
       }),
@@ -175,7 +172,7 @@ describe("an election with spread", () => {
               await cluster.sleep(9_000);
               running.delete(name);
             };
-            void node.elect(name, lead, { spread: true });
+            void node.lead(name, lead, { spread: true });
           }
           await cluster.sleep(1_000);
         }

@@ -3,6 +3,7 @@ import { sleep } from "@mosaik/primitives/internal";
 import { expect, test } from "vitest";
 import { endLeases } from "../../src/server/tools/locks.ts";
 import { type Cluster, inCluster } from "../cluster.ts";
+import { leadOnce } from "./lead-once.ts";
 
 const aborted = (signal: AbortSignal) =>
   new Promise((resolve) => signal.addEventListener("abort", resolve));
@@ -27,12 +28,12 @@ test.each([
     const { leaseMs, timeoutMs, stopMs } = terms;
     const { node, lines } = await loggingClient(cluster);
     const started = Promise.withResolvers<void>();
-    void node.elect("books", () => new Promise(() => started.resolve()), { leaseMs });
+    void node.lead("books", () => new Promise(() => started.resolve()), { leaseMs });
     await started.promise;
     const next = await cluster.client();
     const closingAtMs = next.clock.monotonic();
     const closing = node.close({ timeoutMs });
-    const waitedMs = (await next.elect("books", () => next.clock.monotonic())) - closingAtMs;
+    const waitedMs = (await leadOnce(next, "books", () => next.clock.monotonic())) - closingAtMs;
     expect(Math.round(waitedMs / 500) * 500).toBe(stopMs);
     await closing;
     expect(lines).toEqual([expect.stringContaining("is slow to end")]);
@@ -49,7 +50,7 @@ test("an error after the signal has aborted is logged, unless it reports that ab
     };
     let leading = 0;
     for (const [name, errorOf] of Object.entries(errors)) {
-      void node.elect(name, async ({ signal }) => {
+      void node.lead(name, async ({ signal }) => {
         leading++;
         await aborted(signal);
         throw errorOf(signal.reason);
@@ -69,7 +70,7 @@ test("a function that keeps throwing is a problem until it has stopped doing so"
       await sleep(node.clock, 10_000, signal);
       throw new RangeError("the document is too large");
     };
-    void node.elect("source", lead, { signal: stop.signal });
+    void node.lead("source", lead, { signal: stop.signal });
     await cluster.until(() => problems().length > 0, 60_000);
     expect(problems()).toMatchObject([
       { name: "handler.failing", facts: { subject: 'the election "source"' } },
@@ -84,12 +85,13 @@ test("a function that outlasts its term is a problem until it ends, because its 
     const problems = () => node.status.value.problems.map(({ name }) => name);
     const hanging = Promise.withResolvers<void>();
     let terms = 0;
-    const result = node.elect<unknown>("books", () => (++terms === 1 ? hanging.promise : "done"));
+    void node.lead("books", () => ++terms === 1 && hanging.promise);
     await cluster.until(() => terms === 1);
     await endLeases(node.data, { kind: "election", name: "books" });
-    await cluster.until(() => problems().includes("election.blocked"), 20_000);
+    await cluster.until(() => problems().includes("leader.hung"), 20_000);
+    expect(terms).toBe(1);
     hanging.resolve();
-    expect(await result).toBe("done");
+    await cluster.until(() => terms === 2);
     expect(problems()).toEqual([]);
   }));
 
@@ -99,12 +101,28 @@ test("a function that outlasts its term is no problem once its node has left the
     const problems = () => node.status.value.problems.map(({ name }) => name);
     const stop = new AbortController();
     const leading = Promise.withResolvers<void>();
-    void node.elect("books", () => new Promise(() => leading.resolve()), { signal: stop.signal });
+    void node.lead("books", () => new Promise(() => leading.resolve()), { signal: stop.signal });
     await leading.promise;
     await endLeases(node.data, { kind: "election", name: "books" });
-    await cluster.until(() => problems().includes("election.blocked"), 20_000);
+    await cluster.until(() => problems().includes("leader.hung"), 20_000);
     stop.abort();
     await cluster.until(() => problems().length === 0, 100);
+  }));
+
+test("a run of a schedule that outlasts its term is the same problem", () =>
+  inCluster(async (cluster) => {
+    const { node } = await loggingClient(cluster);
+    const problems = () => node.status.value.problems.map(({ name }) => name);
+    const [started, hanging] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    void node.schedule("report", { everyMs: 1_000 }, () => {
+      started.resolve();
+      return hanging.promise;
+    });
+    await started.promise;
+    await endLeases(node.data, { kind: "schedule", name: "report" });
+    await cluster.until(() => problems().includes("leader.hung"), 20_000);
+    hanging.resolve();
+    await cluster.until(() => !problems().includes("leader.hung"), 100);
   }));
 
 test("the run of a schedule that fails after its signal has aborted is logged", () =>

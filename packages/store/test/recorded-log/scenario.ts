@@ -189,9 +189,9 @@ async function useSpreading({ node, cluster }: Stage): Promise<void> {
     return new Promise((resolve) => signal.addEventListener("abort", resolve));
   };
   const other = await cluster.client();
-  const elections = [node, other].flatMap(({ elect }) =>
+  const elections = [node, other].flatMap((candidate) =>
     ["a", "b", "c"].map((name) =>
-      elect(name, lead, { spread: true, leaseMs: 600_000, signal: stop.signal }),
+      candidate.lead(name, lead, { spread: true, leaseMs: 600_000, signal: stop.signal }),
     ),
   );
   await cluster.until(() => terms > 3, 30_000);

@@ -4,6 +4,7 @@ import {
   defineMap,
   defineQueue,
   isMosaikError,
+  type Leadership,
   MosaikError,
   type Node,
   type Queue,
@@ -73,7 +74,7 @@ export type Role = (typeof roles)[number];
 export const sideRoles: readonly Role[] = ["list", "set", "priority-queue", "queue-schedule"];
 
 /** The part of a node that the program uses. */
-export type Client = Pick<Node, "open" | "transaction" | "lock" | "elect" | "schedule">;
+export type Client = Pick<Node, "open" | "transaction" | "lock" | "lead" | "schedule">;
 
 /** What one life of a process needs. */
 export interface Setting {
@@ -497,15 +498,20 @@ export class Program {
     report({ kind: "scheduled", process, at: now() });
   }
 
-  #elect(): Promise<unknown> {
+  async #elect(): Promise<void> {
     const askedAt = this.#setting.now();
-    return this.#node.elect("importer", async (leadership) => {
+    const turn = new AbortController();
+    const lead = async (leadership: Leadership): Promise<void> => {
       const end = this.#hold("election", leadership, askedAt);
       // Some leaders end by themselves, and some of those by throwing.
       const forMs = this.#chance(0.3) ? this.#upTo(3_000) : Number.POSITIVE_INFINITY;
       await sleep(this.#setting.clock, forMs, leadership.signal).catch(() => {});
       end();
       if (this.#chance(0.3)) throw new ChangedMyMind();
+      if (!leadership.signal.aborted) turn.abort();
+    };
+    await this.#node.lead("importer", lead, { signal: turn.signal }).catch((error: unknown) => {
+      if (error !== turn.signal.reason) throw error;
     });
   }
 

@@ -56,8 +56,8 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     bug: "`lead` does not wait for a run whose leadership has ended",
     patches: [
       {
-        from: "await leadTerm(init, throws, call, signal);",
-        to: 'await Promise.race([leadTerm(init, throws, call, signal), group.when.isFollower().then(() => "interrupted")]);',
+        from: "await leadTerm(init, throws, signal);",
+        to: 'await Promise.race([leadTerm(init, throws, signal), group.when.isFollower()]);',
       },
     ],
     violation: /two runs/,

@@ -49,9 +49,7 @@ export class Readers {
     void this.#watch(process, bank, least, "quick");
     bank
       .lead((leadership) => this.#lead(process, bank, leadership))
-      .then(() => {
-        if (!process.isClosing) this.#blame(process, "has left `lead` with its work unfinished");
-      }, tolerate);
+      .then(() => this.#blame(process, "has seen `lead` resolve"), tolerate);
     if (least > 0) this.#sim.count("freshReaders");
   }
 

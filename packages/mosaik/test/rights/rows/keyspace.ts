@@ -141,7 +141,7 @@ export const rows: readonly Row[] = [
       leadership = signal;
       return new Promise((resolve) => signal.addEventListener("abort", resolve));
     };
-    void visitor.elect("leader", lead, { leaseMs: 1_000 });
+    void visitor.lead("leader", lead, { leaseMs: 1_000 });
     return () => scene.comesTrue(() => leadership?.aborted === false, 2_000);
   }),
   row("runs a schedule", ["hold:schedule:tick"], (visitor, _db, scene) => {

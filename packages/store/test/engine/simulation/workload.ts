@@ -351,11 +351,13 @@ class QuotaRun implements WorkloadRun {
 
   async #checkLocks(): Promise<void> {
     const client = this.#client;
-    let isElected = false;
-    void client.elect("leader", () => {
-      isElected = true;
-    });
-    await this.#sim.expect("someone is elected in a full key space", () => isElected, 3_000);
+    const turn = new AbortController();
+    void client.lead("leader", () => turn.abort(), { signal: turn.signal });
+    await this.#sim.expect(
+      "someone is elected in a full key space",
+      () => turn.signal.aborted,
+      3_000,
+    );
     // Locks with long names use up their reserve soon.
     const names = Array.from({ length: 250 }, (_, at) => String(at).padEnd(500, "."));
     const attempts = await Promise.allSettled(

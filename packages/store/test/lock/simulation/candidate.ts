@@ -32,7 +32,7 @@ export interface Stage {
   readonly journal: Journal;
 }
 
-/** How long a function may take to stop, as the documentation of `elect` says. */
+/** How long a function may take to stop, as the documentation of `node.lead` says. */
 export function stopMsOf({ leaseMs }: Plan): number {
   return Math.min(Math.max(leaseMs, 5_000), 60_000);
 }
@@ -59,16 +59,12 @@ export class Candidate {
     this.score = rendezvousScore(hashText(name), hashText(process.node.peer.slice(0, 32)));
     const options = { leaseMs: stage.plan.leaseMs, ...(conduct.spreads && { spread: true }) };
     process.node
-      .elect(name, (leadership) => this.#lead(leadership), options)
+      .lead(name, (leadership) => this.#lead(leadership), options)
       .then(
-        () => {
-          // No function returns before its signal has aborted.
-          const cause = this.runs.at(-1)?.cause;
-          if (cause !== "closed") this.#violation(`elect has resolved after its leader ${cause}`);
-        },
+        () => this.#violation(`lead has resolved after its leader ${this.runs.at(-1)?.cause}`),
         (error: unknown) => {
           if (!process.isClosing || !isMosaikError(error, "CLOSED"))
-            this.#violation(`elect has rejected with ${error}`);
+            this.#violation(`lead has rejected with ${error}`);
         },
       );
   }

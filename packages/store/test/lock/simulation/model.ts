@@ -1,4 +1,4 @@
-// What `elect` promises, judged by what the functions have seen. The times are those of its documentation.
+// What `node.lead` promises, judged by what the functions have seen. The times are those of its documentation.
 import { calmAfter, isCalm } from "@mosaik/simulator";
 import { type Candidate, type Run, type Stage, stopMsOf } from "./candidate.ts";
 

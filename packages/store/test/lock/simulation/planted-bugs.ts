@@ -41,9 +41,14 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
   },
   {
     name: "stepping-down-finishes",
-    bug: "a function that returns because its leader has stepped down resolves the call of elect",
-    patches: [{ from: "this.#hasSteppedDown = true;", to: "" }],
-    violation: /elect has resolved after its leader stepped down/,
+    bug: "a function that returns because its leader has stepped down resolves the call of lead",
+    patches: [
+      {
+        from: 'if (ending.state === "interrupted") continue;',
+        to: 'if (ending.state === "interrupted") return;',
+      },
+    ],
+    violation: /lead has resolved after its leader stepped down/,
     needs: isCalmAndSpreads,
     seed: 8,
   },

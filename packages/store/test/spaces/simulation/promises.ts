@@ -113,7 +113,7 @@ class PromisesRun implements WorkloadRun {
       },
       { concurrency: 2 },
     );
-    void node.elect(election, ({ signal }) => {
+    void node.lead(election, ({ signal }) => {
       this.#leadership = signal;
       return aborted(signal);
     });
