@@ -96,6 +96,14 @@ describe("the limit", () => {
     for (let left = 100; left > 0; left--) policy.miss(20, now);
     expect(policy.roundMs).toBeCloseTo(20);
   });
+
+  it("still holds for new calls after calls from other handlers have missed the rest of their timeout", () => {
+    const script = overloaded();
+    script.ask({ hasAlternative: true });
+    for (const restMs of [350, 200])
+      for (let left = 50; left > 0; left--) script.policy.miss(restMs, script.now);
+    expect(script.starts(50)).toBe(16);
+  });
 });
 
 describe("a round", () => {
@@ -166,6 +174,18 @@ describe("a call that has waited for three fifths of its timeout", () => {
     expect(script.starts(waiting)).toBe(0);
     script.nextRound(360);
     expect(script.ask({ remainingMs: 240, hasWaited: true })).toBe(verdict);
+  });
+});
+
+describe("an old call with no queue behind it", () => {
+  it.each([
+    ["is refused if calls from other handlers can fill its burst", 300, "no-capacity"],
+    ["starts if no call has had another handler for a whole timeout", 600, "start"],
+  ])("%s", (_, afterMs, verdict) => {
+    const script = overloaded();
+    script.ask({ hasAlternative: true });
+    script.nextRound(afterMs);
+    expect(script.ask({ remainingMs: 150, hasWaited: true })).toBe(verdict);
   });
 });
 

@@ -72,6 +72,8 @@ export class OverloadPolicy {
   #ends: { readonly firstAt: number; lastAt: number; dueAt: number } | undefined;
   /** The answers of this turn. They leave at its end, so they can still miss their deadlines. */
   #unsent: { readonly deadline: number; readonly timeoutMs: number }[] = [];
+  /** When a call last arrived that could have gone to another handler, if any has. */
+  #sharedAt: number | undefined;
   #limit: Limit | undefined;
 
   /** The length of a round, or `undefined` if starts are not limited. */
@@ -86,6 +88,7 @@ export class OverloadPolicy {
 
   /** Decides about a call, and counts it for this round. */
   admit(call: Applicant, now: number): Verdict {
+    if (call.hasAlternative) this.#sharedAt = now;
     // A long turn can go on to read the calls that it has held up, and must not start them all.
     while (this.#unsent[0] !== undefined && this.#unsent[0].deadline <= now) {
       this.miss(this.#unsent[0].timeoutMs, now);
@@ -107,8 +110,12 @@ export class OverloadPolicy {
     const isInTime = isNext && computedAt + marginMs <= latestAt;
     const hasRoom = isInBurst || isInTime;
     if (call.hasWaited) round.queued = Math.max(0, round.queued - 1);
+    // Calls that go from handler to handler are in no queue, but can fill a burst and keep it full during its queries.
+    // The spare time covers a part of that, and asking for all of it would cost a bounded pool more calls.
+    const isShared = this.#sharedAt !== undefined && now - this.#sharedAt < limit.timeoutMs;
+    const roamingMs = isShared ? burstMs + limit.leadMs / 2 : 0;
     // Its answer also waits for the calls that start after it. If it left them no time, the process would idle during their queries.
-    const followersMs = Math.min(round.queued * round.callMs, 2 * burstMs);
+    const followersMs = Math.min(Math.max(round.queued * round.callMs, roamingMs), 2 * burstMs);
     const isTooLate = call.remainingMs < marginMs + Math.max(pendingMs, followersMs);
     // A call can also grow old on the wire, so an idle function starts it however old it is.
     const isIdle = hasRoom && pendingMs === 0 && !call.hasWaited;
@@ -154,7 +161,10 @@ export class OverloadPolicy {
   miss(timeoutMs: number, now: number): void {
     const limit = this.#limit;
     if (limit !== undefined) {
-      if (!isPatient(limit.timeoutMs, timeoutMs))
+      // A call that another handler has refused states only the rest of its timeout. If that lowered the average, the
+      // new calls of the same caller would count as patient, and would all start.
+      const mayBeRest = this.#sharedAt !== undefined && timeoutMs < limit.timeoutMs;
+      if (!mayBeRest && !isPatient(limit.timeoutMs, timeoutMs))
         limit.timeoutMs = average(limit.timeoutMs, timeoutMs);
       return;
     }
