@@ -55,9 +55,15 @@ export async function runClients(
   let life = launch.life * 1_000;
   const play = (playable: readonly Role[]): Program[] =>
     clients.map(({ process, node, roles }) => {
-      const setting = { process, life: ++life, node, clock: systemClock, random: dice, pauseMs };
+      const { open, transaction, lock, schedule } = node;
+      // COMPAT(9b0124bb5): it calls the method `elect`.
+      const lead = node.lead ?? Reflect.get(node, "elect");
+      const setting = { process, life: ++life, clock: systemClock, random: dice, pauseMs };
       const played = playable.filter((role) => roles.includes(role));
-      return new Program({ ...setting, now, report }, played);
+      return new Program(
+        { ...setting, node: { open, transaction, lock, lead, schedule }, now, report },
+        played,
+      );
     });
 
   const background = play(backgroundRoles);

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import type { Leadership, Node } from "mosaik";
 import { mosaikIn } from "../cli.ts";
 import { longLeaseMs, type Subject, shortLeaseMs } from "../subject.ts";
 
@@ -25,22 +26,11 @@ export const locks: Subject<Facts> = {
     const abandoned = await client.lock(`${part}.abandoned`, { leaseMs: shortLeaseMs });
     const { token } = await client.lock(`${part}.held`, { leaseMs: longLeaseMs });
     const held = { peer: client.peer, token, sinceMs: Date.now() };
-    const elected = Promise.withResolvers<number>();
-    client
-      .elect(
-        `${part}.leader`,
-        ({ token, signal }) => {
-          elected.resolve(token);
-          return once(signal, "abort");
-        },
-        { leaseMs: shortLeaseMs },
-      )
-      .catch(elected.reject);
     return {
       held,
       releasedToken: released.token,
       abandonedToken: abandoned.token,
-      leaderToken: await elected.promise,
+      leaderToken: await winElection(client, `${part}.leader`),
     };
   },
 
@@ -55,7 +45,7 @@ export const locks: Subject<Facts> = {
     assert.ok(released.token > facts.releasedToken);
     await using abandoned = await client.lock(`${part}.abandoned`);
     assert.ok(abandoned.token > facts.abandonedToken);
-    assert.ok((await client.elect(`${part}.leader`, ({ token }) => token)) > facts.leaderToken);
+    assert.ok((await winElection(client, `${part}.leader`)) > facts.leaderToken);
     if (place.isRestored) return;
 
     const listing: Listing = JSON.parse(await mosaikIn(place, ["data", "locks", "--json"]));
@@ -66,3 +56,16 @@ export const locks: Subject<Facts> = {
     assert.ok(Math.abs(Date.parse(holder.since) - sinceMs) < 60_000, `held since ${holder.since}`);
   },
 };
+
+/** Resolves with the token when a node leads an election. It goes on leading until it closes. */
+function winElection(node: Node, name: string): Promise<number> {
+  // COMPAT(9b0124bb5): it calls the method `elect`, and ends a leadership whose function returns.
+  const lead: Node["lead"] = node.lead ?? Reflect.get(node, "elect");
+  return new Promise((resolve, reject) => {
+    const run = ({ token, signal }: Leadership) => {
+      resolve(token);
+      return once(signal, "abort");
+    };
+    lead(name, run, { leaseMs: shortLeaseMs }).catch(reject);
+  });
+}
