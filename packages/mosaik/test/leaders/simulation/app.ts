@@ -1,10 +1,11 @@
-import { onAbort, sleep } from "@mosaik/primitives/internal";
+import { AsyncResource } from "node:async_hooks";
+import { every, onAbort, sleep } from "@mosaik/primitives/internal";
 import type { Process, Program, Simulation } from "@mosaik/simulator";
 import { defineFunction, defineQueue, isMosaikError } from "mosaik";
 import { z } from "zod";
 import { type Call, describeRun, type Journal, type Run, type Task } from "./journal.ts";
 import { type ChainGroup, joinChain, type Mandate, type Office, stand } from "./office.ts";
-import type { Plan } from "./plan.ts";
+import type { Plan, Shape } from "./plan.ts";
 
 /** Its input is the position of the call in the journal. */
 const Submit = defineFunction("submit", { input: z.int(), output: z.void(), idempotent: true });
@@ -22,6 +23,8 @@ export interface Stage {
   readonly journal: Journal;
   /** The tasks that begin now take up to this much longer than usual, in milliseconds. */
   delayMsMax: number;
+  /** Each run that begins now takes one of these shapes. */
+  shapes: readonly Shape[];
   /** Whether the client sends calls and jobs. */
   hasLoad: boolean;
 }
@@ -42,10 +45,11 @@ export class Sequencer implements Program {
   }
 
   /** Gives up its part in the group or election, and takes it up again after a while. */
-  async withdraw(forMs: number): Promise<void> {
+  async withdraw(forMs: number, how: "close" | "leave" = "close"): Promise<void> {
     const { office } = this;
     this.office = undefined;
-    await office?.withdraw();
+    this.#noteWithdrawal();
+    await (how === "leave" ? office?.group?.leave({ deleteFiles: true }) : office?.withdraw());
     await sleep(this.process.clock, forMs);
     await this.#stand();
   }
@@ -63,6 +67,10 @@ export class Sequencer implements Program {
     node.functions.call(Report, ms, { peers: ({ peer }) => peer === node.peer }).catch(tolerate);
   }
 
+  close(): void {
+    this.#noteWithdrawal();
+  }
+
   ended(): void {
     const { sim, journal } = this.#stage;
     for (const run of journal.runs)
@@ -71,38 +79,87 @@ export class Sequencer implements Program {
       if (task.run.process === this.process) task.to = Math.min(task.to, sim.now);
   }
 
+  #noteWithdrawal(): void {
+    const { sim, journal } = this.#stage;
+    for (const run of journal.runs)
+      if (run.process === this.process) run.withdrawnAt = Math.min(run.withdrawnAt, sim.now);
+  }
+
   async #stand(): Promise<void> {
     const lead = (mandate: Mandate) => this.#lead(mandate);
     this.office = await stand(this.process, this.#stage.plan, lead).catch(tolerate);
   }
 
   async #lead(mandate: Mandate): Promise<void> {
-    const { sim, plan, journal } = this.#stage;
+    const { sim, journal, shapes } = this.#stage;
     const { process } = this;
     const { signal, token } = mandate;
     if (!process.isAlive) return;
-    const run = { process, token, startedAt: sim.now, abortedAt: Infinity, endedAt: Infinity };
+    const run: Run = {
+      process,
+      token,
+      shape: process.dice.pick(shapes),
+      startedAt: sim.now,
+      abortedAt: Infinity,
+      returnedAt: Infinity,
+      endedAt: Infinity,
+      withdrawnAt: process.isClosing ? sim.now : Infinity,
+    };
     journal.runs.push(run);
-    sim.trace(`${describeRun(run)} starts`);
+    sim.trace(`${describeRun(run)} starts its ${run.shape}`);
     onAbort(signal, () => {
       run.abortedAt = sim.now;
       sim.trace(`${describeRun(run)} must stop`);
     });
+    try {
+      await this.#perform(run, mandate);
+    } finally {
+      run.returnedAt = sim.now;
+      sim.trace(`${describeRun(run)} returns`);
+      onAbort(signal, () => {
+        run.endedAt = Math.min(run.endedAt, sim.now);
+      });
+    }
+  }
+
+  async #perform(run: Run, mandate: Mandate): Promise<unknown> {
+    const { plan, journal } = this.#stage;
+    const { node, clock } = this.process;
+    const { signal } = mandate;
     const options = plan.passesSignal ? { signal } : {};
     const answer = (position: number): Promise<void> => {
       const call = journal.calls[position];
       if (call !== undefined) call.attempts++;
       return this.#work("call", run, mandate);
     };
-    try {
-      process.node.functions.serve(Submit, answer, options);
-      const imports = await process.node.open(Imports, { signal });
+    node.functions.serve(Submit, answer, options);
+    const imports = await node.open(Imports, { signal });
+    const openWorker = () =>
       imports.work(() => this.#work("job", run, mandate), { concurrency: 32, ...options });
+    openWorker();
+    const loop = async (): Promise<void> => {
       while (!signal.aborted) await this.#work("block", run, mandate);
-    } finally {
-      run.endedAt = Math.min(run.endedAt, sim.now);
-      sim.trace(`${describeRun(run)} ends`);
+    };
+    switch (run.shape) {
+      case "loop":
+        return loop();
+      case "timer":
+        return this.#startTimer(run, mandate);
+      case "second-loop":
+        return Promise.all([
+          sleep(clock, Infinity, signal),
+          loop().then(openWorker).catch(tolerate),
+        ]);
     }
+  }
+
+  #startTimer(run: Run, mandate: Mandate): void {
+    const { clock, dice } = this.process;
+    // Unlike a virtual timer, `setInterval` calls its function in the asynchronous context that has started it.
+    const tick = AsyncResource.bind(() => void this.#work("block", run, mandate));
+    const stop = every(clock, 2 * paceMs, tick);
+    onAbort(mandate.signal, () => clock.after(dice.pick([0, 8_000]), stop));
+    tick();
   }
 
   /** It never looks at a signal, and so always finishes what it has begun. */
@@ -115,7 +172,7 @@ export class Sequencer implements Program {
     await sleep(clock, (kind === "block" ? 2 * paceMs : 20) + dice.between(0, delayMsMax));
     if (kind === "block") await this.#hang;
     try {
-      await commit();
+      await commit(kind);
     } catch (error) {
       if (this.process.isAlive) task.error = error;
       tolerate(error);
@@ -138,7 +195,7 @@ export class Client {
 
   async #send(): Promise<void> {
     const { node, clock } = this.#process;
-    if (this.#stage.plan.kind === "lead") this.group = await joinChain(node, "observer");
+    if (this.#stage.plan.kind === "group") this.group = await joinChain(node, "observer");
     const imports = await node.open(Imports);
     for (; ; await sleep(clock, paceMs)) {
       if (!this.#stage.hasLoad) continue;

@@ -1,5 +1,13 @@
 import type { Period } from "@mosaik/simulator";
-import { describeRun, type Episode, type Journal, type Run } from "./journal.ts";
+import { isMosaikError } from "mosaik";
+import {
+  describeRun,
+  type Episode,
+  type Journal,
+  type Run,
+  type Standstill,
+  type Task,
+} from "./journal.ts";
 
 /** The longest pause of the work in a planned hand-over, at round trips of 2 ms. */
 const handOverMsMax = 500;
@@ -7,11 +15,16 @@ const handOverMsMax = 500;
 const followMsMax = 1_000;
 /** How long a member leads while its earlier run hangs, and then the time for a hand-over. */
 const blockedMsMax = 5_000 + handOverMsMax;
+/** Each of the three members gives way once, and then not for five minutes, which is longer than a standstill. */
+const standstillTermsMax = 3;
 
 /** Describes each promise about the work of a leader that a seed has broken. */
 export function* judge(journal: Journal): Generator<string> {
   yield* checkFence(journal);
+  yield* checkJobs(journal);
   yield* checkStops(journal);
+  yield* checkRunsOfNodes(journal);
+  for (const standstill of journal.standstills) yield* checkStandstill(journal, standstill);
   for (const episode of journal.episodes) {
     if (episode.to === Infinity) continue; // the seed has ended early
     for (const violation of judgeEpisode(journal, episode))
@@ -22,9 +35,11 @@ export function* judge(journal: Journal): Generator<string> {
 function* judgeEpisode(journal: Journal, episode: Episode): Generator<string> {
   const changes = changesOf(journal, episode);
   if (changes.length === 0) yield "the leader has not changed";
+  for (const { successor } of changes) yield* checkReturn(successor);
   switch (episode.name) {
     case "deploy":
     case "withdrawal":
+    case "leave":
     case "transfer":
       for (const change of changes) {
         yield* checkExclusion(journal, change);
@@ -40,25 +55,61 @@ function* judgeEpisode(journal: Journal, episode: Episode): Generator<string> {
       return;
     case "hang":
       return yield* checkGivingWay(journal, episode);
+    case "standstill":
+      return; // the journal has its own record of it
   }
 }
 
-/** Under all faults, nothing that a leader commits follows what a later leader has committed. */
+/** Under all faults, no fenced commit follows one of a later leader, even if its code has outlived the function. */
 function* checkFence({ log }: Journal): Generator<string> {
   let highest = 0;
-  for (const { token, term = token } of log) {
+  for (const { token, term = token } of log.filter(({ isFenced }) => isFenced)) {
     if (token < highest) return yield `a commit of the token ${token} follows one of ${highest}`;
     if (term !== token) return yield `a commit of the token ${token} was made in the term ${term}`;
     highest = token;
   }
 }
 
-/** Under all faults, the worker and the served function of a run take nothing new once it must stop. */
+/** Under all faults, a group takes the commit of a job whose node no longer leads, because the job has its own lease. */
+function* checkJobs({ tasks }: Journal): Generator<string> {
+  const refused = tasks.find(
+    ({ kind, run, to, error }) =>
+      kind === "job" && to < run.withdrawnAt && isMosaikError(error, "CLOSED"),
+  );
+  if (refused) yield `a job of ${describeRun(refused.run)} was refused: ${refused.error}`;
+}
+
+/** Under all faults, the workers and the served function of a run take nothing new once it must stop. */
 function* checkStops({ tasks }: Journal): Generator<string> {
-  const late = tasks.find(({ from, run }) => from > run.abortedAt);
+  const late = tasks.find(({ kind, from, run }) => kind !== "block" && from > run.abortedAt);
   if (late === undefined) return;
   const lateMs = Math.round(late.from - late.run.abortedAt);
   yield `${describeRun(late.run)} has begun a ${late.kind} ${lateMs} ms after it had to stop`;
+}
+
+/** Under all faults, a node does not start its function while an earlier run of it lasts. */
+function* checkRunsOfNodes({ runs }: Journal): Generator<string> {
+  const latest = new Map<Run["process"], Run>();
+  for (const run of runs) {
+    const earlier = latest.get(run.process);
+    if (earlier !== undefined && earlier.endedAt > run.startedAt)
+      return yield `${describeRun(run)} has started before its node's earlier run had ended`;
+    latest.set(run.process, run);
+  }
+}
+
+/** A function that hangs everywhere is reported everywhere, moves the leadership only once around, and then recovers. */
+function* checkStandstill({ runs }: Journal, { to, terms, silent }: Standstill): Generator<string> {
+  if (terms > standstillTermsMax) yield `the leadership has circled through ${terms} terms`;
+  if (silent.length > 0) yield `no hung run was reported by ${silent.join(" and ")}`;
+  if (!runs.some(({ startedAt }) => isWithin({ from: to, to: to + handOverMsMax }, startedAt)))
+    yield "no run has started in time after the hung runs had ended";
+}
+
+/** A leadership goes on when its function returns. */
+function* checkReturn(run: Run): Generator<string> {
+  if (run.shape === "timer" && run.abortedAt <= run.returnedAt)
+    yield `the leadership of ${describeRun(run)} has ended when its function returned`;
 }
 
 interface Change {
@@ -91,9 +142,11 @@ function* checkPause(journal: Journal, { former, successor }: Change): Generator
   }
 }
 
-/** In a planned hand-over, all work that has begun finishes where it is, and commits. */
+/** In a planned hand-over, all work that it waits for finishes where it is, and commits. */
 function* checkNothingFails({ tasks, calls }: Journal, episode: Episode): Generator<string> {
-  const task = tasks.find(({ from, error }) => isWithin(episode, from) && error !== undefined);
+  const task = tasks
+    .filter(isAwaited)
+    .find(({ from, error }) => isWithin(episode, from) && error !== undefined);
   if (task) yield `a ${task.kind} of ${describeRun(task.run)} could not commit: ${task.error}`;
   const own = calls.filter(({ from }) => isWithin(episode, from));
   const failed = own.find(({ error }) => error !== undefined);
@@ -122,10 +175,15 @@ function* checkGivingWay(journal: Journal, episode: Episode): Generator<string> 
     yield "a node whose earlier run hangs has not given way in time";
 }
 
-/** When the function of a run and all its handlers had ended. */
+/** A hand-over waits for the function and the handlers, but not for a timer or a loop that has outlived the function. */
+function isAwaited({ kind, run }: Task): boolean {
+  return kind !== "block" || run.shape === "loop";
+}
+
+/** When a run had been told to stop, and its function and all its handlers had ended. */
 function endOfWork({ tasks }: Journal, run: Run): number {
   return tasks.reduce(
-    (end, task) => (task.run === run ? Math.max(end, task.to) : end),
+    (end, task) => (task.run === run && isAwaited(task) ? Math.max(end, task.to) : end),
     run.endedAt,
   );
 }

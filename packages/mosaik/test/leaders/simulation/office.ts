@@ -1,22 +1,22 @@
 import type { Process } from "@mosaik/simulator";
 import { defineEventLog, defineMachine, type Group, GroupKey, type Node } from "mosaik";
 import { z } from "zod";
-import type { Entry } from "./journal.ts";
+import type { Entry, Task } from "./journal.ts";
 import type { Plan } from "./plan.ts";
 
-/** What the leader's function gets, with `lead` and with `elect`. */
+/** What the leader's function gets, in a group and in an election. */
 export interface Mandate {
   readonly signal: AbortSignal;
   readonly token: number;
   /** Appends the token to the log. It passes no signal. */
-  commit(): Promise<unknown>;
+  commit(kind: Task["kind"]): Promise<unknown>;
 }
 
 /** The part of one process in a group or an election. It hides which of the two a seed uses. */
 export interface Office {
   /** Whether this process could take over, as far as it can tell. */
   readonly isReady: boolean;
-  /** Only `lead` has a group. */
+  /** An election has no group. */
   readonly group: ChainGroup | undefined;
   withdraw(): Promise<unknown>;
   readLog(): Promise<readonly Entry[]>;
@@ -26,7 +26,7 @@ type LeaderFunction = (mandate: Mandate) => Promise<void>;
 
 const Chain = defineMachine("chain", {
   initial: () => ({ entries: [] as Entry[] }),
-  apply: { add: ({ entries }, token: number, { term }) => entries.push({ token, term }) },
+  apply: { add: ({ entries }, entry: Entry, { term }) => entries.push({ ...entry, term }) },
   query: { entries: ({ entries }) => entries },
 });
 export type ChainGroup = Group<typeof Chain>;
@@ -35,7 +35,7 @@ const Tokens = defineEventLog("tokens", { schema: z.number() });
 
 /** Runs a function whenever a process leads. */
 export async function stand({ node }: Process, plan: Plan, run: LeaderFunction): Promise<Office> {
-  return plan.kind === "lead" ? leadGroup(node, run) : standForElection(node, plan, run);
+  return plan.kind === "group" ? leadGroup(node, run) : standForElection(node, plan, run);
 }
 
 export function joinChain(node: Node, participation?: "observer"): Promise<ChainGroup> {
@@ -45,9 +45,11 @@ export function joinChain(node: Node, participation?: "observer"): Promise<Chain
 
 async function leadGroup(node: Node, run: LeaderFunction): Promise<Office> {
   const group = await joinChain(node);
-  void group.lead(({ signal, token }) =>
-    run({ signal, token, commit: () => group.execute("add", token) }),
-  );
+  void group.lead(({ signal, token }) => {
+    const commit = (kind: Task["kind"]) =>
+      group.execute("add", { token, isFenced: kind !== "job" });
+    return run({ signal, token, commit });
+  });
   return {
     group,
     get isReady() {
@@ -60,7 +62,7 @@ async function leadGroup(node: Node, run: LeaderFunction): Promise<Office> {
 
 function standForElection(node: Node, { leaseMs }: Plan, run: LeaderFunction): Office {
   const withdrawal = new AbortController();
-  const elected = node.elect(
+  const elected = node.lead(
     "sequencer",
     (lock) => {
       const { signal, token } = lock;
@@ -82,7 +84,7 @@ function standForElection(node: Node, { leaseMs }: Plan, run: LeaderFunction): O
       const { nextOffset } = await log.status();
       const entries: Entry[] = [];
       for await (const { value: token } of log.read()) {
-        if (entries.push({ token }) === nextOffset) break;
+        if (entries.push({ token, isFenced: true }) === nextOffset) break;
       }
       return entries;
     },

@@ -1,16 +1,16 @@
 import type { PlantedBug } from "@mosaik/simulator";
 import type { Plan } from "./plan.ts";
 
-const usesLead = ({ kind }: Plan): boolean => kind === "lead";
+const hasGroup = ({ kind }: Plan): boolean => kind === "group";
 
-/** Bugs that the model of leaders must find. Each trips another check. */
+/** Bugs that the model of leaders must find. */
 export const plantedBugs: readonly PlantedBug<Plan>[] = [
   {
     name: "unfenced-leader",
     bug: "a command of a leader is fenced only if it has the signal",
-    patches: [{ from: "const fence = work.fenceOf(work.caller);", to: "const fence = undefined;" }],
+    patches: [{ from: "const fence = work.callerFence;", to: "const fence = undefined;" }],
     violation: /a commit of the token/,
-    needs: usesLead,
+    needs: hasGroup,
     seed: 1,
   },
   {
@@ -40,7 +40,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     bug: "a closing node keeps the lead until its unrelated handlers have ended",
     patches: [{ from: "this.#init.retired();", to: "" }],
     violation: /have paused for/,
-    needs: usesLead,
+    needs: hasGroup,
     seed: 1,
   },
   {
@@ -53,7 +53,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
       },
     ],
     violation: /could not commit/,
-    needs: usesLead,
+    needs: hasGroup,
     seed: 1,
   },
   {
@@ -68,7 +68,85 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     bug: "a member whose earlier run hangs keeps the lead",
     patches: [{ from: "void this.#giveWay()", to: "{}" }],
     violation: /has not given way/,
-    needs: usesLead,
+    needs: hasGroup,
+    seed: 1,
+  },
+  {
+    name: "return-ends-leadership",
+    bug: "a leadership ends when its function returns",
+    patches: [
+      {
+        from: "await new Promise((resolve) => onAbort(this.signal, resolve));",
+        to: 'this.#abort(new MosaikError("CLOSED", "the function has ended"));',
+      },
+    ],
+    violation: /has ended when its function returned/,
+    seed: 1,
+  },
+  {
+    name: "unfenced-timer",
+    bug: "a timer or a second loop is fenced only until the leader's function has ended",
+    patches: [
+      {
+        from: "undefined : this.#fenceOf(caller);",
+        to: "undefined : this.#fenceOf(caller?.isRunning ? caller : undefined);",
+      },
+    ],
+    violation: /a commit of the token/,
+    needs: hasGroup,
+    seed: 1,
+  },
+  {
+    name: "late-worker-stays",
+    bug: "a worker that a former leader's code opens stays open",
+    patches: [{ from: 'if (this.#state === "leading") return owned;', to: "return owned;" }],
+    violation: /has begun a job .* after it had to stop/,
+    needs: ({ passesSignal }) => !passesSignal,
+    seed: 2,
+  },
+  {
+    name: "fenced-job",
+    bug: "the commands of a job are refused once its node no longer leads",
+    patches: [{ from: "caller?.owned?.work.hasOwnLease", to: "false" }],
+    violation: /a job of .* was refused/,
+    needs: hasGroup,
+    seed: 1,
+  },
+  {
+    name: "run-beside-hung-run",
+    bug: "a node starts its function again although the earlier run hangs",
+    patches: [
+      {
+        from: "await detached(() => scope.run(() => run(this.signal)));",
+        to: "await Promise.race([detached(() => scope.run(() => run(this.signal))), new Promise((resolve) => onAbort(this.signal, resolve))]);",
+      },
+    ],
+    violation: /before its node's earlier run had ended/,
+    seed: 1,
+  },
+  {
+    name: "leadership-circles",
+    bug: "a member whose earlier run hangs gives way after five seconds every time",
+    patches: [
+      { from: "hungLeaderWaitsMs.first[this.#attempts]", to: "hungLeaderWaitsMs.first[0]" },
+    ],
+    violation: /the leadership has circled/,
+    needs: hasGroup,
+    seed: 1,
+  },
+  {
+    name: "hung-run-unreported",
+    bug: "a node does not report a run that ignores its signal",
+    patches: [{ from: "problems.set(LeaderHung, { subject: title }, message)", to: "{}" }],
+    violation: /no hung run was reported/,
+    seed: 2,
+  },
+  {
+    name: "leave-does-not-wait",
+    bug: "a leader leaves its group before its work has ended",
+    patches: [{ from: "hasOthers ? this.work.pause(asker) : undefined;", to: "undefined;" }],
+    violation: /in the leave at .* (has worked beside|could not commit)/,
+    needs: hasGroup,
     seed: 1,
   },
 ];

@@ -2,15 +2,18 @@ import type { Dice, Machine, Process, Simulation, Workload, WorkloadRun } from "
 import { Client, Sequencer, type Stage, tolerate } from "./app.ts";
 import type { Journal, Run } from "./journal.ts";
 import { judge } from "./model.ts";
-import { drawPlan, type EpisodeName, type Plan } from "./plan.ts";
+import { drawPlan, type EpisodeName, type Plan, shapes } from "./plan.ts";
 import { plantedBugs } from "./planted-bugs.ts";
 
 /** A task that is delayed by up to this long still ends in the five seconds that a hand-over waits, in milliseconds. */
 const timelyDelayMsMax = 4_000;
+/** How long the function hangs on all nodes, in milliseconds. A leadership that circles would go around twice. */
+const standstillMs = 35_000;
 
 /**
- * Three nodes take turns to serve a function, work a queue and commit blocks, with `lead` in odd seeds and with `elect`
- * in even seeds. In the storm, work also hangs or is too slow. Episodes in a calm cluster then measure each hand-over.
+ * Three nodes take turns to serve a function, work a queue and commit blocks, with `group.lead` in odd seeds and with
+ * `node.lead` in even seeds. In the storm, work also hangs or is too slow. Episodes in a calm cluster then measure each
+ * hand-over.
  */
 export const leaders: Workload<Plan> = {
   name: "leaders",
@@ -30,7 +33,14 @@ class Leaders implements WorkloadRun {
   readonly #sim: Simulation;
   readonly #dice: Dice;
   readonly #stage: Stage;
-  readonly #journal: Journal = { runs: [], tasks: [], calls: [], episodes: [], log: [] };
+  readonly #journal: Journal = {
+    runs: [],
+    tasks: [],
+    calls: [],
+    episodes: [],
+    standstills: [],
+    log: [],
+  };
   readonly #machines: readonly Machine[];
   readonly #clientMachine: Machine;
   readonly #sequencers = new Map<Process | undefined, Sequencer>();
@@ -39,13 +49,13 @@ class Leaders implements WorkloadRun {
   constructor(sim: Simulation, plan: Plan, dice: Dice) {
     this.#sim = sim;
     this.#dice = dice;
-    this.#stage = { sim, plan, journal: this.#journal, delayMsMax: 0, hasLoad: true };
+    this.#stage = { sim, plan, journal: this.#journal, delayMsMax: 0, shapes, hasLoad: true };
     const program = (process: Process): Sequencer => {
       const sequencer = new Sequencer(this.#stage, process);
       this.#sequencers.set(process, sequencer);
       return sequencer;
     };
-    const identity = plan.kind === "lead" ? { keepsIdentity: true } : {};
+    const identity = plan.kind === "group" ? { keepsIdentity: true } : {};
     this.#machines = [0, 1, 2].map((slot) =>
       sim.addMachine({ name: `sequencer ${slot}`, program, ...identity }),
     );
@@ -96,10 +106,12 @@ class Leaders implements WorkloadRun {
     );
     for (const name of this.#stage.plan.episodes) {
       await this.#untilAtRest();
+      if (name === "hang" || name === "standstill") await this.#useOnlyLoops();
       const episode = { name, from: sim.now, to: Infinity };
       this.#journal.episodes.push(episode);
       sim.trace(`episode: ${name}`);
       await this.#play(name);
+      this.#stage.shapes = shapes;
       await this.#untilAtRest();
       episode.to = sim.now;
     }
@@ -111,10 +123,14 @@ class Leaders implements WorkloadRun {
   }
 
   check(): Iterable<string> {
-    const { runs, calls, log } = this.#journal;
+    const { runs, tasks, calls, log } = this.#journal;
     this.#sim.count("runs", runs.length);
     this.#sim.count("commits", log.length);
     this.#sim.count("repeatedCalls", calls.filter(({ attempts }) => attempts > 1).length);
+    const lateBlocks = tasks.filter(({ kind, to, run }) => kind === "block" && to > run.endedAt);
+    this.#sim.count("blocksAfterTheirRun", lateBlocks.length);
+    const lateJobs = log.filter(({ token, term = token }) => term > token);
+    this.#sim.count("jobsInLaterTerms", lateJobs.length);
     return judge(this.#journal);
   }
 
@@ -129,6 +145,9 @@ class Leaders implements WorkloadRun {
       case "withdrawal":
         await this.#beginSlowWork();
         return leader.withdraw(dice.between(0, 1_000));
+      case "leave":
+        await this.#beginSlowWork();
+        return leader.withdraw(dice.between(0, 1_000), "leave");
       case "transfer":
         await this.#beginSlowWork();
         return this.#transfer(dice.pick(this.#machines.filter((other) => other !== machine)));
@@ -141,6 +160,8 @@ class Leaders implements WorkloadRun {
         return this.#untilReplaced(sim.network.partition([machine.peer]));
       case "hang":
         return this.#hang(leader);
+      case "standstill":
+        return this.#standStill();
     }
   }
 
@@ -160,6 +181,14 @@ class Leaders implements WorkloadRun {
     await this.#dice.pick([...members, this.#client])?.group?.transferLeadership(target.peer);
   }
 
+  /** Only a function that awaits its blocks can hang, so this replaces a leader of another shape. */
+  async #useOnlyLoops(): Promise<void> {
+    this.#stage.shapes = ["loop"];
+    if (this.#leader?.shape === "loop") return;
+    await this.#leadingSequencer().withdraw(0);
+    await this.#untilAtRest();
+  }
+
   /** Replaces a leader whose function hangs, and then makes its node the first choice for the next leadership. */
   async #hang(hung: Sequencer): Promise<void> {
     const sim = this.#sim;
@@ -168,7 +197,7 @@ class Leaders implements WorkloadRun {
     await sim.sleep(500);
     await this.#untilReplaced(sim.network.partition([machine.peer]));
     await this.#untilAtRest();
-    if (this.#stage.plan.kind === "lead") await this.#transfer(machine);
+    if (this.#stage.plan.kind === "group") await this.#transfer(machine);
     else {
       // In an election, candidates lead in the order of their arrival.
       const others = this.#machines.filter((other) => other !== machine);
@@ -177,6 +206,38 @@ class Leaders implements WorkloadRun {
       await this.#leadingSequencer().withdraw(0);
     }
     await sim.until(() => this.#leader !== undefined, 10_000);
+  }
+
+  /** Lets the function hang on each node in turn, and watches the nodes for a while before all those runs end. */
+  async #standStill(): Promise<void> {
+    const sim = this.#sim;
+    const first = this.#leadingSequencer().process.machine;
+    const others = this.#machines.filter((other) => other !== first);
+    this.#stage.hasLoad = false; // it would only pile up
+    const hangs: Disposable[] = [];
+    for (const next of [...others, first]) {
+      await this.#untilAtRest();
+      const leader = this.#leadingSequencer();
+      hangs.push(leader.hang());
+      await sim.sleep(500);
+      if (this.#stage.plan.kind === "group") await this.#transfer(next);
+      else await this.#takeLease(leader);
+    }
+    const [from, firstTerm] = [sim.now, this.#term];
+    await sim.sleep(standstillMs);
+    const silent = this.#machines.filter((one) => !reportsHungRun(one)).map(({ name }) => name);
+    this.#journal.standstills.push({ from, to: sim.now, terms: this.#term - firstTerm, silent });
+    for (const hang of hangs) hang[Symbol.dispose]();
+    this.#stage.hasLoad = true;
+  }
+
+  /** Cuts the leader of an election off until it has lost its lease. */
+  async #takeLease({ process }: Sequencer): Promise<void> {
+    using _partition = this.#sim.network.partition([process.machine.peer]);
+    await this.#sim.expect(
+      "the leader has lost its lease",
+      () => this.#leader?.process !== process,
+    );
   }
 
   /** Keeps some harm in place until the leader has a successor, and for a while longer. */
@@ -201,6 +262,14 @@ class Leaders implements WorkloadRun {
     return run?.abortedAt === Infinity && run.endedAt === Infinity ? run : undefined;
   }
 
+  /** The highest term that a member of the group knows, or 0 in an election. */
+  get #term(): number {
+    const groups = this.#machines.map(
+      ({ process }) => this.#sequencers.get(process)?.office?.group,
+    );
+    return Math.max(...groups.map((group) => group?.status.value.term ?? 0));
+  }
+
   #leadingSequencer(): Sequencer {
     const sequencer = this.#sequencers.get(this.#leader?.process);
     if (sequencer === undefined) throw new Error("nobody leads a cluster that was at rest");
@@ -221,4 +290,8 @@ class Leaders implements WorkloadRun {
         calls.every(({ from, to }) => to < Infinity || from > sim.now - 100),
     );
   }
+}
+
+function reportsHungRun({ runningProcess }: Machine): boolean {
+  return runningProcess.node.status.value.problems.some(({ name }) => name === "leader.hung");
 }
