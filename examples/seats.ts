@@ -1,5 +1,4 @@
 // seats.mts — npm install mosaik zod
-import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { createNode, defineMachine, parseGroupKey } from "mosaik";
 import { z } from "zod";
@@ -21,10 +20,7 @@ const dir = `./seats/${guest}`;
 const node = await createNode({ network: "quickstart", tags, dir, data: false });
 const key = parseGroupKey(`mosaik-key:${"0".repeat(32)}`); // in production, use a secret key
 const seats = await node.groups.join(Seats, { key, founders: 3 });
-void seats.lead(async ({ signal }) => {
-  console.log(`${guest} is the leader`);
-  await once(signal, "abort"); // the leadership has ended
-});
+void seats.lead(() => console.log(`${guest} is the leader`));
 
 for await (const seat of createInterface(process.stdin)) {
   await seats.execute("book", { seat, guest }).then(console.log, console.error);

@@ -19,7 +19,7 @@ export function place(node: Node, order: Order): Promise<number> {
 
 export function startWorker(node: Node): void {
   for (let shard = 0; shard < shardCount; shard++) {
-    void node.elect(`books-${shard}`, (lock) => keepBooks(node, shard, lock), { spread: true });
+    void node.lead(`books-${shard}`, (lock) => keepBooks(node, shard, lock), { spread: true });
   }
 }
 
@@ -51,6 +51,6 @@ async function keepBooks(node: Node, shard: number, lock: Leadership): Promise<v
     await saved;
     return number;
   }
-  node.functions.serve(placeIn(shard), place, { signal: lock.signal });
+  node.functions.serve(placeIn(shard), place);
   await ended.promise;
 }

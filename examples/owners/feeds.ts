@@ -13,7 +13,7 @@ export type Feed = (venue: string, position: number, signal: AbortSignal) => Pro
 
 export function followVenues(node: Node, venues: readonly string[], feed: Feed): void {
   for (const venue of venues) {
-    void node.elect(`feed-${venue}`, (lock) => follow(node, venue, feed, lock), { spread: true });
+    void node.lead(`feed-${venue}`, (lock) => follow(node, venue, feed, lock), { spread: true });
   }
 }
 

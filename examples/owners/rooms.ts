@@ -59,7 +59,7 @@ export async function* followRoom(node: Node, name: string, signal: AbortSignal,
 
 export function startWorker(node: Node): void {
   for (let shard = 0; shard < shardCount; shard++) {
-    void node.elect(`rooms-${shard}`, (lock) => keepRooms(node, shard, lock), { spread: true });
+    void node.lead(`rooms-${shard}`, (lock) => keepRooms(node, shard, lock), { spread: true });
   }
 }
 
@@ -103,7 +103,7 @@ async function keepRooms(node: Node, shard: number, lock: Leadership): Promise<v
     room.saved.catch(ended.reject);
     await room.saved;
   }
-  node.functions.serve(sayIn(shard), say, { signal: lock.signal });
+  node.functions.serve(sayIn(shard), say);
 
   async function* follow(name: string, { signal }: { signal: AbortSignal }) {
     const room = await roomOf(name);
@@ -113,7 +113,7 @@ async function keepRooms(node: Node, shard: number, lock: Leadership): Promise<v
     for (const text of snapshot) yield { kind: "line", text } as const;
     for await (const [text] of later) yield { kind: "line", text } as const;
   }
-  node.functions.serve(followIn(shard), follow, { signal: lock.signal });
+  node.functions.serve(followIn(shard), follow);
 
   await ended.promise;
 }

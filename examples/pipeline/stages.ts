@@ -47,7 +47,7 @@ export const Cursor = defineCell("payments.cursor", { schema: z.number() });
 export async function followFeed(node: Node, feed: Feed, first = 0): Promise<void> {
   const payments = startSource(node);
   const cursor = await node.open(Cursor);
-  void node.elect("source", async ({ signal }) => {
+  void node.lead("source", async ({ signal }) => {
     while (!signal.aborted) {
       const stored = await cursor.get();
       const position = stored ?? first;

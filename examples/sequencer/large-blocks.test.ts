@@ -11,21 +11,23 @@ test("a block of 1.2 MB is whole, although its first leader was paused between t
   await using cluster = await createTestCluster({ dataNodes: 1, latencyMs: [10, 10] });
   const options = { key: createGroupKey(), founders: 3, timings: lanTimings };
   const tokens: number[] = [];
+  const committed = Promise.withResolvers<void>();
   const addMember = async () => {
     const node = await cluster.addNode({ hasDisk: true });
     const group = await node.groups.join(LargeBlocks, options);
-    const done = group.lead(async ({ token }) => {
+    void group.lead(async ({ token }) => {
       if (tokens.push(token) === 1) void node.sleep(50).then(() => cluster.pause(node));
       await commit(group, 1, new Uint8Array(blockBytes).fill(token));
+      committed.resolve();
     });
-    return { node, group, done };
+    return { node, group };
   };
   const members = [await addMember(), await addMember(), await addMember()];
   await cluster.advanceUntil(() => tokens.length === 2);
   const paused = members.find(({ group }) => group.status.value.term === tokens[0]);
   if (paused === undefined) throw new Error("no member was paused");
   cluster.resume(paused.node);
-  await cluster.advanceUntil(Promise.any(members.map(({ done }) => done)));
+  await cluster.advanceUntil(committed.promise);
 
   const { value } = await paused.group.query("latest", undefined, { consistency: "strong" });
   expect(value.height).toBe(1);

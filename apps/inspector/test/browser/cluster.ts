@@ -2,7 +2,6 @@
 // on a ledger and keep the shared data, a recorder, a reader that is too slow. It writes a line with its seeds
 // once all is well; then it obeys lines: `close <name>` and `start <name>`.
 
-import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isMosaikError } from "@mosaik/primitives";
@@ -80,8 +79,7 @@ const work: Readonly<Record<string, (node: Node, name: string) => Promise<void>>
     const out = node.streams.produce(Summaries);
     const group = await node.groups.join(Ledger, { ...options, storage: memoryStorage() });
     const latest = await open(node, Latest);
-    const untilAborted = ({ signal }: { readonly signal: AbortSignal }) => once(signal, "abort");
-    node.elect("compactor", untilAborted).catch(() => {}); // it ends with the node
+    void node.lead("compactor", () => {});
     const callers = new Set<string>(); // the first call of each fails: one that starts again has failures too
     node.functions.serve(Forecast, async (days, { caller }) => {
       if (!callers.has(caller.peer)) {
