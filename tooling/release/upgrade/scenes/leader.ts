@@ -3,7 +3,14 @@
 import { deepStrictEqual, ok, strictEqual } from "node:assert";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { defineFunction, defineMachine, type Group, GroupKey, type PeerId } from "mosaik";
+import {
+  defineFunction,
+  defineMachine,
+  type Group,
+  GroupKey,
+  isMosaikError,
+  type PeerId,
+} from "mosaik";
 import { z } from "zod";
 import type { ProgramContext } from "../actor.ts";
 import type { Actor, Cast, Stage } from "../stage.ts";
@@ -21,7 +28,7 @@ export function title({ one, other }: Cast): string {
   return `a leader of ${one.name} and two members of ${other.name} take turns, with callers of both releases`;
 }
 
-export async function play(stage: Stage, { one, other }: Cast): Promise<void> {
+export async function play(stage: Stage, { one, other, earlier }: Cast): Promise<void> {
   const startMember = (release: Cast["one"], name: string) =>
     stage.start(release, { dir: join(stage.folder, name), data: false });
   const first = await startMember(one, "first");
@@ -30,13 +37,15 @@ export async function play(stage: Stage, { one, other }: Cast): Promise<void> {
   const callers = [await stage.start(one), await stage.start(other)];
   await Promise.all([first, second, third].map((member) => member.run(joinAndLead)));
   for (const caller of callers) await caller.run(startCalling);
+  const peers = new Map<Actor, PeerId>();
+  for (const member of [first, second, third]) peers.set(member, await member.run(ownPeer));
 
   const untilCallersReach = async (token: number): Promise<void> => {
     for (const caller of callers) await caller.run(untilAnsweredBy, token);
   };
   /** Lets one member ask that another leads, and returns the token of the new leader. */
-  const transfer = async (asker: Actor, target: Actor): Promise<number> => {
-    await asker.run(transferTo, await target.run(ownPeer));
+  const transfer = async (asker: Actor, target: Actor, ask = transferTo): Promise<number> => {
+    await asker.run(ask, peers.get(target) as PeerId); // every member is listed
     const token = await target.run(untilLeading);
     await untilCallersReach(token);
     return token;
@@ -44,20 +53,26 @@ export async function play(stage: Stage, { one, other }: Cast): Promise<void> {
 
   await transfer(second, first);
   await transfer(first, second);
+  await transfer(third, first);
+
+  // This pause outlasts an election timeout, but no connection. The leader and the asker have different releases.
+  await second.run(freeze, 2_500);
+  await transfer(third, second, transferAtOnce);
   const frozenToken = await transfer(third, first);
 
   // Only the other release can take over from a paused leader, and then from a leader that closes.
   const frozen = first.run(freeze, 6_000);
   await untilCallersReach(frozenToken + 1);
   await frozen;
-  await first.run(untilCaughtUp);
-  const lastToken = await transfer(second, first);
+  // COMPAT(9b0124bb5): the request can get lost if both the asker and the leader have that release.
+  if (other === earlier) await first.run(untilCaughtUp);
+  const lastToken = await transfer(second, first, transferAtOnce);
   await first.stop("close");
   await untilCallersReach(lastToken + 1);
 
   for (const caller of callers) deepStrictEqual(await caller.run(stopCalling), [], "failed calls");
   const tokens = await second.run(readTokens);
-  ok(new Set(tokens).size >= 6, `only the leaders ${[...new Set(tokens)]} have sealed blocks`);
+  ok(new Set(tokens).size >= 8, `only the leaders ${[...new Set(tokens)]} have sealed blocks`);
   const late = tokens.findIndex((token, at) => token < (tokens[at - 1] ?? 0));
   strictEqual(late, -1, `a block of the term ${tokens[late]} follows one of ${tokens[late - 1]}`);
 }
@@ -86,6 +101,17 @@ export function ownPeer({ node }: ProgramContext): PeerId {
 export async function transferTo({ signal }: ProgramContext, peer: PeerId): Promise<void> {
   await chain.when.settled({ signal });
   await chain.transferLeadership(peer, { signal });
+}
+
+/** After a long pause the target has lost its connections, and the call is rightly refused until it is back. */
+export async function transferAtOnce({ signal }: ProgramContext, peer: PeerId): Promise<void> {
+  for (; ; await sleep(20, undefined, { signal })) {
+    try {
+      return await chain.transferLeadership(peer, { signal });
+    } catch (error) {
+      if (!isMosaikError(error, "UNAVAILABLE")) throw error;
+    }
+  }
 }
 
 export async function untilLeading({ signal }: ProgramContext): Promise<number> {

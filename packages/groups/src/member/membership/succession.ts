@@ -45,10 +45,13 @@ interface TransferCaller {
  * 3. A transfer tries each target once in a term, because a request that fails stops writes for an election timeout.
  * 4. A reluctant leader hands over once a normal voter has caught up.
  * 5. Whoever asks, the leader first checks the target, and then stops its functions of `lead`.
+ * 6. The leader keeps the latest request whose target it has not heard of late, because the asker cannot know that.
  */
 export class Succession {
   readonly #init: SuccessionInit;
   #timer: Timer | undefined;
+  /** Repeats a request whose target could not take over yet. */
+  #retry: Timer | undefined;
   #isClosed = false;
   /** True while a request waits for the functions to stop. */
   #isStopping = false;
@@ -64,6 +67,7 @@ export class Succession {
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
+    this.#retry?.cancel();
   }
 
   /** The voters that can take over from the leader, in the order of their turns. */
@@ -126,15 +130,26 @@ export class Succession {
    * Handles a request for a transfer, if this member leads. It never rejects.
    *
    * @param delayed - is called if the transfer waits for functions to stop.
+   * @param waitedMs - how long the request has already waited for its target.
    */
-  async handOver(to: MemberId, delayed: () => void): Promise<void> {
-    const { clock, driver, bonds, status, work } = this.#init;
-    if (!work.isUsed) return driver.post({ kind: "transfer", to });
+  async handOver(to: MemberId, delayed: () => void, waitedMs = 0): Promise<void> {
+    const { id: me, clock, driver, bonds, status, work } = this.#init;
+    if (this.#isClosed || driver.leader !== me || to === me) return;
     const target = status.value.members.find(({ id }) => id === to);
-    if (target === undefined || driver.fitnessOf(to) === "unable") return;
-    if (bonds.isReluctant(target.peer)) return;
-    if (this.#isStopping) return delayed();
+    if (target === undefined || bonds.isReluctant(target.peer)) return;
+    this.#retry?.cancel();
+    // Raft judges the target by the time of its latest step, and must not judge it otherwise when it gets the request.
+    driver.post({ kind: "tick" });
     const { term, limits } = driver.status;
+    if (driver.fitnessOf(to) === "unable") {
+      // The target may have just woken up. The other half of the asker's time is for the transfer itself.
+      const retry = (): void => void this.handOver(to, delayed, waitedMs + limits.heartbeatMs);
+      if (waitedMs < requestTimeoutMsOf(limits) / 2)
+        this.#retry = clock.after(limits.heartbeatMs, retry);
+      return;
+    }
+    if (!work.isUsed) return driver.post({ kind: "transfer", to });
+    if (this.#isStopping) return delayed();
     using pause = work.pause();
     if (pause.stopped !== undefined) {
       delayed();
@@ -168,13 +183,16 @@ export class Succession {
     let askedTerm: number | undefined;
     let untried: GroupMember[] = [];
     let timer: Timer | undefined;
+    let reminder: Timer | undefined;
     const ask = (): void => {
       if (askedTerm !== driver.status.term) untried = [...targets];
       askedTerm = driver.status.term;
       const target = leaderClient.isOpen ? untried.shift() : undefined;
       // The leader gives a target an election timeout, and ignores further requests meanwhile.
       timer = clock.after(limits.heartbeatMs + (target ? limits.minElectionMs : 0), ask);
-      if (target !== undefined) leaderClient.transfer(target.id);
+      if (target === undefined) return;
+      leaderClient.transfer(target.id);
+      if (driver.leader !== me) reminder = this.#remindLeader(target.id);
     };
     const timeoutMs = requestTimeoutMsOf(limits);
     const names = targets.map(({ peer }) => peer).join(" or ");
@@ -193,10 +211,21 @@ export class Succession {
       await condition(status, (now) => isDone(now) || hasStopped(now), { signal: deadline.signal });
     } finally {
       timer?.cancel();
+      reminder?.cancel();
       expiry.cancel();
     }
     if (hasStopped(status.value))
       throw failure() ?? new MosaikError("CLOSED", "the member has stopped");
+  }
+
+  /** Repeats a request so soon that a leader which has accepted it still ignores others, and stops no further writes. */
+  #remindLeader(to: MemberId): Timer {
+    const { clock, driver, leaderClient } = this.#init;
+    const { term, limits } = driver.status;
+    // COMPAT(9b0124bb5): its leaders drop a request whose target they have not heard of late.
+    return clock.after(limits.minElectionMs - limits.heartbeatMs, () => {
+      if (driver.status.term === term) leaderClient.transfer(to);
+    });
   }
 
   #reviewAfter(delayMs: number): void {
