@@ -773,7 +773,8 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
    * keeps working for up to five seconds until they have ended.
    *
    * When its last handle is closed, the member hands over leadership, gives up its vote if the
-   * others can do without it, and stops. A member without durable storage also leaves the group.
+   * others can do without it, and stops. A member without durable storage also leaves the group. A follower
+   * that has called `lead` first stays for up to five seconds if its leader would have no majority without it.
    */
   close(): Promise<void>;
 }

@@ -7,7 +7,13 @@ import {
 } from "@mosaik/primitives";
 import { backoffMs, encodeHex, type LeaderScope, waitAtMost } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
-import { closeWaitMs, fullDiskRetryMs, reopenBackoff, settleWaitMs } from "../config.ts";
+import {
+  closeWaitMs,
+  fullDiskRetryMs,
+  leadStopMs,
+  reopenBackoff,
+  settleWaitMs,
+} from "../config.ts";
 import type { GroupMember, GroupStatus, Participation } from "../groups.ts";
 import type { PeerLinks } from "../peers/peer-links.ts";
 import { firstLevel } from "../raft/limits.ts";
@@ -507,7 +513,19 @@ export class JoinedGroup {
     const withinMs = lifecycle.limitMs(electionMs + closeWaitMs);
     if (canLeave())
       await member.departure.leave(durable ? "retired" : "removed", withinMs, isPossible);
+    if (this.work.isUsed) await this.#stayForLeader(member);
     await this.#awaitSuccessor(member);
+  }
+
+  /**
+   * If all members close at once, the leader needs a majority until its functions have stopped. Only then does it say
+   * that it closes, so a follower cannot tell it from a leader that goes on.
+   */
+  async #stayForLeader(member: AnyMember): Promise<void> {
+    if (member.status.value.role !== "follower") return;
+    // Two followers must not count on each other. During this round trip, each hears that the other closes too.
+    await this.#catchUp(member);
+    await member.departure.stayForLeader(this.#init.context.lifecycle.limitMs(leadStopMs));
   }
 
   async #awaitSuccessor(member: AnyMember): Promise<void> {

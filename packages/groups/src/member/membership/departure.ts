@@ -205,30 +205,43 @@ export class Departure {
   }
 
   /** On the leader, waits until the members in reach have stored all that is committed now. */
-  async awaitFollowers(withinMs: number): Promise<void> {
-    const over = Promise.withResolvers<void>();
-    const { id: me, clock, driver } = this.#init;
+  awaitFollowers(withinMs: number): Promise<void> {
+    const { id: me, driver } = this.#init;
     const { commit } = driver.status;
     const hasAll = ({ id }: GroupMember): boolean => (driver.positionOf(id) ?? 0) >= commit;
-    const check = (): void => {
-      if (driver.leader !== me || this.staying.every(hasAll)) over.resolve();
-    };
-    this.#checks.add(check);
-    check();
-    await waitAtMost(clock, withinMs, over.promise);
-    this.#checks.delete(check);
+    return this.#until(() => driver.leader !== me || this.staying.every(hasAll), withinMs);
   }
 
   /** Transfers leadership to another member, and waits for it as long as one of them stays. */
-  async handOver(withinMs: number): Promise<void> {
+  handOver(withinMs: number): Promise<void> {
+    const { id, driver } = this.#init;
+    driver.post({ kind: "transfer", to: undefined });
+    return this.#until(() => (driver.leader ?? id) !== id || this.staying.length === 0, withinMs);
+  }
+
+  /** On a follower, waits while a leader that stays could commit nothing without the voters that are about to stop. */
+  stayForLeader(withinMs: number): Promise<void> {
+    const { id: me, driver, statusSource } = this.#init;
+    const isNeeded = (): boolean => {
+      const voters = statusSource.watch.value.members.filter(({ voting }) => voting);
+      const staying = this.staying.filter(({ voting }) => voting);
+      return (
+        voters.some(({ id }) => id === me) &&
+        staying.some(({ id }) => id === driver.leader) &&
+        2 * staying.length <= voters.length
+      );
+    };
+    return this.#until(() => !isNeeded(), withinMs);
+  }
+
+  async #until(isOver: () => boolean, withinMs: number): Promise<void> {
     const over = Promise.withResolvers<void>();
-    const { id, clock, driver } = this.#init;
     const check = (): void => {
-      if ((driver.leader ?? id) !== id || this.staying.length === 0) over.resolve();
+      if (isOver()) over.resolve();
     };
     this.#checks.add(check);
-    driver.post({ kind: "transfer", to: undefined });
-    await waitAtMost(clock, withinMs, over.promise);
+    check();
+    await waitAtMost(this.#init.clock, withinMs, over.promise);
     this.#checks.delete(check);
   }
 }
