@@ -15,10 +15,16 @@ const Feed = defineFunction("feed", { output: itemsOf() });
 const never = (): Promise<never> => new Promise(() => {});
 
 /** Runs a leader's function that only calls `open`. */
-function lead(token: number, open: () => void, { id = "sequencer", stopMs = 5_000 } = {}) {
+function lead(
+  cluster: Cluster,
+  token: number,
+  open: () => void,
+  { id = "sequencer", stopMs = 5_000 } = {},
+) {
   const controller = new AbortController();
   let isLost = false;
   const run = new LeaderRun({
+    clock: cluster.world.clock(),
     log: silentLogger,
     lifecycle: { isClosing: false },
     title: "the function",
@@ -62,8 +68,8 @@ describe("a caller that knows two leaders", () => {
   it("calls only the later one, until its offer ends", () =>
     inCluster(async (cluster) => {
       const { caller, old, next } = await threeNodes(cluster);
-      lead(9, () => serve(old, "old"));
-      const later = lead(16, () => serve(next, "next"));
+      lead(cluster, 9, () => serve(old, "old"));
+      const later = lead(cluster, 16, () => serve(next, "next"));
       expect(await answerers(cluster, caller)).toEqual(["next"]);
       expect(await answerers(cluster, old)).toEqual(["next"]);
       expect(await caller.functions.callAll(Once, undefined)).toMatchObject([{ value: "next" }]);
@@ -74,8 +80,8 @@ describe("a caller that knows two leaders", () => {
   it("calls both if they lead different things, or if one has no token", () =>
     inCluster(async (cluster) => {
       const { caller, old, next } = await threeNodes(cluster);
-      lead(9, () => serve(old, "old"));
-      lead(1, () => serve(next, "next"), { id: "sequencer, founded again" });
+      lead(cluster, 9, () => serve(old, "old"));
+      lead(cluster, 1, () => serve(next, "next"), { id: "sequencer, founded again" });
       serve(await cluster.node(), "plain");
       expect(await answerers(cluster, caller)).toEqual(["next", "old", "plain"]);
     }));
@@ -83,12 +89,14 @@ describe("a caller that knows two leaders", () => {
   it("ignores a later token from a peer that its rule rejects", () =>
     inCluster(async (cluster) => {
       const { caller, old, next } = await threeNodes(cluster);
-      lead(1, () => old.functions.serve(Once, () => cluster.sleep(1_000).then(() => "old")));
+      lead(cluster, 1, () =>
+        old.functions.serve(Once, () => cluster.sleep(1_000).then(() => "old")),
+      );
       await cluster.sleep(500);
       const peers = ({ tags }: { tags: ReadonlySet<string> }) => !tags.has("next");
       const running = caller.functions.call(Once, undefined, { peers });
       await cluster.sleep(100);
-      lead(2, () => serve(next, "next"));
+      lead(cluster, 2, () => serve(next, "next"));
       expect(await running).toBe("old");
       expect(await answerers(cluster, caller, { peers })).toEqual(["old"]);
     }));
@@ -96,7 +104,7 @@ describe("a caller that knows two leaders", () => {
   it("ignores a later token from a peer that says that it does not serve the function", () =>
     inCluster(async (cluster) => {
       const { caller, old, next } = await threeNodes(cluster);
-      lead(1, () => serve(old, "old"));
+      lead(cluster, 1, () => serve(old, "old"));
       next.discovery.offerWithNote(handlerOffer, Once.id, rankOf({ id: "sequencer", token: 2 }));
       expect(await answerers(cluster, caller)).toEqual(["old"]);
     }));
@@ -113,12 +121,12 @@ describe("a caller that knows two leaders", () => {
           for (let n = 0; n < count; n++) node.functions.serve(defineFunction(`f${n}`), () => {});
           serve(node, name);
         };
-        const first = lead(1, serveAll(old, "old"));
-        lead(2, serveAll(next, "next"));
+        const first = lead(cluster, 1, serveAll(old, "old"));
+        lead(cluster, 2, serveAll(next, "next"));
         expect(await answerers(cluster, caller)).toEqual(["next"]);
         // The offers of this node stay the same, and only their tokens change.
         first.lose();
-        lead(3, serveAll(old, "old"));
+        lead(cluster, 3, serveAll(old, "old"));
         expect(await answerers(cluster, caller)).toEqual(["old"]);
       }),
   );
@@ -128,7 +136,7 @@ describe("calls at a leader that has been replaced", () => {
   it("end within a second of the successor's start if it is paused", () =>
     inCluster(async (cluster) => {
       const { caller, old, next } = await threeNodes(cluster);
-      lead(1, () => {
+      lead(cluster, 1, () => {
         serve(old, "old");
         old.functions.serve(Feed, async function* () {
           yield 1;
@@ -142,7 +150,7 @@ describe("calls at a leader that has been replaced", () => {
       const calls = [caller.functions.call(Again), caller.functions.call(Once), items.next()];
       const outcomes = Promise.allSettled(calls);
       await cluster.sleep(1_500);
-      lead(2, () => {
+      lead(cluster, 2, () => {
         serve(next, "next");
         next.functions.serve(Feed, async function* () {});
       });
@@ -158,12 +166,12 @@ describe("calls at a leader that has been replaced", () => {
   it("end if it has left the catalog before the successor starts", () =>
     inCluster(async (cluster) => {
       const { caller, old, next } = await threeNodes(cluster);
-      lead(1, () => serve(old, "old"));
+      lead(cluster, 1, () => serve(old, "old"));
       await answerers(cluster, caller);
       cluster.pause(old);
       const outcome = caller.functions.call(Once, undefined, { timeoutMs: 60_000 }).catch((e) => e);
       await cluster.until(() => !caller.discovery.catalog.value.peers.has(old.peer), 30_000);
-      lead(2, () => serve(next, "next"));
+      lead(cluster, 2, () => serve(next, "next"));
       expect(String(await cluster.within(1_000, outcome))).toContain("a later leader");
       cluster.resume(old);
     }));
@@ -172,7 +180,7 @@ describe("calls at a leader that has been replaced", () => {
     inCluster(async (cluster) => {
       const { caller, old, next } = await threeNodes(cluster);
       const signals: AbortSignal[] = [];
-      const first = lead(1, () =>
+      const first = lead(cluster, 1, () =>
         old.functions.serve(Again, (_, { signal }) => {
           signals.push(signal);
           return never();
@@ -181,7 +189,7 @@ describe("calls at a leader that has been replaced", () => {
       const answer = caller.functions.call(Again);
       await cluster.until(() => signals.length === 1);
       first.lose();
-      lead(2, () => serve(next, "next"));
+      lead(cluster, 2, () => serve(next, "next"));
       expect(await cluster.within(1_000, answer)).toBe("next");
       await cluster.until(() => signals[0]?.aborted === true, 100);
     }));
@@ -192,13 +200,13 @@ describe("a planned hand-over", () => {
     inCluster(async (cluster) => {
       const { caller, old, next } = await threeNodes(cluster);
       const open = () => old.functions.serve(Once, () => cluster.sleep(8_000).then(() => "old"));
-      const first = lead(1, open, { stopMs: 10_000 });
+      const first = lead(cluster, 1, open, { stopMs: 10_000 });
       // This keeps the old offer in the catalog, as if its withdrawal were late.
       old.discovery.offer(handlerOffer, Once.id);
       const answer = caller.functions.call(Once);
       await cluster.sleep(500);
       first.handOver();
-      lead(2, () => serve(next, "next"));
+      lead(cluster, 2, () => serve(next, "next"));
       expect(await answerers(cluster, caller)).toEqual(["next"]);
       expect(first.run.hasEnded).toBe(false);
       expect(await answer).toBe("old");
@@ -213,25 +221,25 @@ describe("a planned hand-over", () => {
           await cluster.sleep(2_000);
           return currentLeadership()?.leader.identity.token;
         });
-      const first = lead(1, open);
+      const first = lead(cluster, 1, open);
       const earlier = caller.functions.call(Once);
       await cluster.sleep(500);
       first.lose();
-      lead(2, open);
+      lead(cluster, 2, open);
       expect(await Promise.all([earlier, caller.functions.call(Once)])).toEqual([1, 2]);
     }));
 
-  it("waits for a generator, which stays in the leadership until it has ended", () =>
+  it("waits for a generator with a deadline, which stays in the leadership until it has ended", () =>
     inCluster(async (cluster) => {
       const { caller, old } = await threeNodes(cluster);
-      const first = lead(7, () =>
+      const first = lead(cluster, 7, () =>
         old.functions.serve(Feed, async function* () {
           yield "first";
           await cluster.sleep(1_000);
           yield currentLeadership()?.leader.identity.token;
         }),
       );
-      const items = await caller.functions.call(Feed);
+      const items = await caller.functions.call(Feed, undefined, { timeoutMs: 10_000 });
       first.handOver();
       await cluster.sleep(500);
       expect(first.run.hasEnded).toBe(false);

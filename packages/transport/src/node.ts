@@ -19,6 +19,7 @@ import {
   checkOptions,
   checkStrings,
   checkType,
+  currentLeadership,
   detached,
   hideOptions,
   interrupt,
@@ -477,7 +478,8 @@ export interface NodeHandle {
    *
    * Inside the handler of a job or of a stream's worker, the promise resolves at once, and the node
    * closes when that handler has returned. Do not await it inside any other handler, or in any handler
-   * in a browser, because it waits for that handler.
+   * in a browser, because it waits for that handler. A leader's function may await it, because the
+   * node then waits for that function for only 250 ms.
    *
    * @throws `TypeError` or `RangeError` if an option is not valid.
    * @throws The storage's error if a storage fails to close.
@@ -757,6 +759,8 @@ async function startNode<const M extends ServiceFactories>(
     const timeoutMs = closeTimeoutOf("close()", options);
     // The node waits for its handlers, so a handler cannot wait for the node.
     const mustWait = !lifecycle.isCalledByWork;
+    const scope = mustWait ? currentLeadership() : undefined;
+    scope?.leader.closesNode(scope, lifecycle);
     if (!closing.signal.aborted) {
       lifecycle.noteCloseCall();
       detached(() => {

@@ -394,9 +394,11 @@ export class FunctionServer implements ServedFunction {
     this.#answer(call, output, send);
     const { leaderScope, output: sender } = call;
     if (leaderScope === undefined) return;
+    if (sender === undefined) return leaderScope.end();
     // A generator is a running handler until it has ended, even if its call has ended before.
-    if (sender === undefined) leaderScope.end();
-    else void sender.ended.then(() => leaderScope.end());
+    void sender.ended.then(() => leaderScope.end());
+    // Without a deadline it may never end, so a hand-over does not wait for it. Its commands stay fenced.
+    if (call.timeoutMs === Number.POSITIVE_INFINITY) leaderScope.excuse();
   }
 
   /** The state of the function for diagnostics. */

@@ -1,6 +1,6 @@
 import { MosaikError } from "../error.ts";
 import type { Logger } from "../telemetry/log.ts";
-import type { Clock } from "../time/clock.ts";
+import type { Clock, Timer } from "../time/clock.ts";
 import { waitAtMost } from "../time/deadline.ts";
 import { isPromise, onAbort } from "./cleanup.ts";
 import { detached } from "./detached.ts";
@@ -20,6 +20,7 @@ export interface LeadershipIdentity {
 
 /** What a {@link LeaderRun} needs. */
 interface LeaderRunInit {
+  readonly clock: Clock;
   readonly log: Pick<Logger, "info" | "warn" | "error">;
   readonly lifecycle: { readonly isClosing: boolean };
   /** Names the function in messages, as in `the function of the election "importer"`. */
@@ -50,6 +51,12 @@ interface AdoptedWork {
    */
   close(stopMs: number): unknown;
 }
+
+/**
+ * How long a hand-over waits for a call that has called `node.close()`, in milliseconds. If the call awaits that, this
+ * time is lost. If it does not, the time is enough for a last command.
+ */
+const closerStopMs = 250;
 
 const scopes = /* @__PURE__ */ new AmbientScope<LeaderScope>();
 
@@ -104,6 +111,8 @@ export class LeaderRun {
   readonly #awaited = new Set<LeaderScope>();
   readonly #ended = Promise.withResolvers<void>();
   #state: "leading" | "handing-over" | "lost" = "leading";
+  /** Limits the wait for the function and the handlers, once the signal has aborted. */
+  #deadline: Timer | undefined;
 
   constructor(init: LeaderRunInit) {
     this.#init = init;
@@ -129,7 +138,7 @@ export class LeaderRun {
     return this.#state !== "leading" && this.#awaited.size === 0;
   }
 
-  /** Resolves when {@link hasEnded} becomes true. A function that hangs keeps it pending, so limit the wait. */
+  /** Resolves when {@link hasEnded} becomes true, which is at most `stopMs` after the signal has aborted. */
   get ended(): Promise<void> {
     return this.#ended.promise;
   }
@@ -188,7 +197,29 @@ export class LeaderRun {
   /** Stops waiting for a scope. */
   excuse(scope: LeaderScope): void {
     this.#awaited.delete(scope);
-    if (this.hasEnded) this.#ended.resolve();
+    if (!this.hasEnded) return;
+    this.#deadline?.cancel();
+    this.#ended.resolve();
+  }
+
+  /** Stops waiting for some scopes, by default for all, because their time is up. It logs which they are. */
+  stopWaiting(late: readonly LeaderScope[] = [...this.#awaited]): void {
+    const { log, title } = this.#init;
+    for (const scope of late) this.excuse(scope);
+    if (late.length === 0 || this.#state !== "handing-over") return;
+    const names = late.map(({ owned }) => (owned ? `a handler of ${owned.work.name}` : title));
+    log.warn(
+      `the time for a hand-over is up, so the next leader may run beside ${[...new Set(names)].join(" and ")}: end such work when its signal aborts`,
+      { leader: title },
+    );
+  }
+
+  /** Notes that a scope closes the node with this lifecycle. If that is its own node, it may be waiting for itself. */
+  closesNode(scope: LeaderScope, lifecycle: object): void {
+    if (lifecycle !== this.#init.lifecycle) return;
+    onAbort(this.signal, () => {
+      void waitAtMost(this.#init.clock, closerStopMs, this.ended).then(() => this.excuse(scope));
+    });
   }
 
   /** Notes that some work has begun to close, or has closed. */
@@ -196,7 +227,10 @@ export class LeaderRun {
     this.#open.delete(owned);
     if (phase === "closing") return;
     // The work has given up on these handlers, which may never end.
-    for (const scope of this.#awaited) if (scope.owned === owned) this.excuse(scope);
+    const left = [...this.#awaited].filter((scope) => scope.owned === owned);
+    // The time of a closing node may be up before that of the hand-over.
+    if (this.#init.lifecycle.isClosing) this.stopWaiting(left);
+    else for (const scope of left) this.excuse(scope);
   }
 
   /** The listeners of the signal are code of the function too, so they run inside the leadership. */
@@ -209,8 +243,10 @@ export class LeaderRun {
   }
 
   #stop(): void {
-    const { log, lifecycle, title, isLost } = this.#init;
+    const { clock, log, lifecycle, title, isLost } = this.#init;
     this.#state = isLost() ? "lost" : "handing-over";
+    // This comes before the work's own timers, which may give up on the same handlers at the same time.
+    this.#deadline = clock.after(this.stopMs, () => this.stopWaiting());
     for (const { work } of this.#open)
       log.info(`${work.name} closes, because it belongs to ${title}, whose leadership ends`);
     // A closing node stops all its work in this turn, and must come first, because the first time limit applies.

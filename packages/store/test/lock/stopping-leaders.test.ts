@@ -36,7 +36,7 @@ test.each([
     const waitedMs = (await leadOnce(next, "books", () => next.clock.monotonic())) - closingAtMs;
     expect(Math.round(waitedMs / 500) * 500).toBe(stopMs);
     await closing;
-    expect(lines).toEqual([expect.stringContaining("is slow to end")]);
+    expect(lines).toEqual([expect.stringContaining("the time for a hand-over is up")]);
   }),
 );
 

@@ -44,7 +44,7 @@ export async function lead(init: LeadInit): Promise<never> {
   });
   try {
     signal.throwIfAborted();
-    using _call = work.addCall();
+    using _call = work.addCall(signal);
     for (;;) {
       await group.when.isLeader({ signal });
       if (work.isPaused.value) await condition(work.isPaused, (is) => !is, { signal });
@@ -77,6 +77,7 @@ async function leadTerm(init: LeadInit, throws: LeadFailures, signal: AbortSigna
   throws.beginTerm();
   for (let failures = 1; !leadership.signal.aborted; failures++) {
     const leader = new LeaderRun({
+      clock,
       log,
       lifecycle,
       title,

@@ -8,7 +8,6 @@ import {
   waitAtMost,
 } from "@mosaik/primitives/internal";
 import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
-import { leadStopMs } from "../../config.ts";
 import type { GroupStatus } from "../../groups.ts";
 import { TermFence } from "./term-fence.ts";
 
@@ -28,12 +27,6 @@ export interface WorkPause extends Disposable {
   readonly stopped: Promise<unknown> | undefined;
 }
 
-/** A run that a hand-over waits for. */
-interface AwaitedRun {
-  readonly handle: object;
-  readonly over: Promise<unknown>;
-}
-
 /** The work that the calls of `lead` do for one group on this node, through all handles. A hand-over stops it first. */
 export class LeaderWork {
   /** The cause with which the signal of a function aborts in a pause. */
@@ -41,7 +34,8 @@ export class LeaderWork {
   readonly #init: LeaderWorkInit;
   readonly #isPaused = new WatchSource(false);
   readonly #retiring = new AbortController();
-  readonly #runs = new Set<AwaitedRun>();
+  /** The runs that a hand-over waits for, each with the handle that has started it. */
+  readonly #runs = new Map<LeaderRun, object>();
   readonly #fences = new WeakSet<TermFence>();
   #fence: TermFence | undefined;
   readonly #problems: ProblemReporter;
@@ -96,27 +90,28 @@ export class LeaderWork {
     return this.#fence;
   }
 
-  /** Registers a call of `lead`, until the result is disposed of. */
-  addCall(): Disposable {
+  /** Registers a call of `lead`, which the signal `stopped` ends, until the result is disposed of. */
+  addCall(stopped: AbortSignal): Disposable {
     const { lifecycle } = this.#init.context;
     this.#registration ??= lifecycle.addWork((withinMs) => this.#retire(withinMs));
     this.#calls++;
+    // The node works as usual during `beforeClose`. The signal `node.closing` aborts just before that.
+    let isStoppedByHook = false;
+    onAbort(stopped, () => {
+      isStoppedByHook = lifecycle.isClosing;
+    });
     return {
       [Symbol.dispose]: () => {
-        // A call with the signal `node.closing` ends a whole step of the shutdown before the other work.
-        if (--this.#calls > 0 || !lifecycle.isClosing) return;
-        this.#retire(leadStopMs).catch(() => {}); // the registered work reports it
+        if (--this.#calls === 0 && lifecycle.isClosing && !isStoppedByHook)
+          void this.#retireEarly();
       },
     };
   }
 
-  /** Makes hand-overs wait for a run, until it has ended or its time after the abort of its signal is up. */
+  /** Makes hand-overs wait for a run, until it has ended or has had its time. */
   addRun(handle: object, leader: LeaderRun): void {
-    const { promise, resolve } = Promise.withResolvers<unknown>();
-    const run: AwaitedRun = { handle, over: promise.then(() => this.#runs.delete(run)) };
-    this.#runs.add(run);
-    const { clock } = this.#init.context;
-    onAbort(leader.signal, () => resolve(waitAtMost(clock, leadStopMs, leader.ended)));
+    this.#runs.set(leader, handle);
+    void leader.ended.then(() => this.#runs.delete(leader));
   }
 
   /**
@@ -126,10 +121,10 @@ export class LeaderWork {
    * @param handle - limits the wait to the runs of this handle.
    */
   stopped(asker: LeaderScope | undefined, handle?: object): Promise<unknown> | undefined {
-    const runs = [...this.#runs].filter((run) => handle === undefined || run.handle === handle);
+    const runs = [...this.#runs].filter(([, owner]) => handle === undefined || owner === handle);
     if (runs.length === 0) return undefined;
     asker?.asksForHandOver();
-    const ended = Promise.all(runs.map(({ over }) => over));
+    const ended = Promise.all(runs.map(([run]) => run.ended));
     // Commands leave at the end of a turn. Those that a listener of the signal has sent must still get into this term.
     return ended.then(() => new Promise<void>((resolve) => this.#init.context.clock.soon(resolve)));
   }
@@ -175,8 +170,21 @@ export class LeaderWork {
     this.#retiring.abort(new MosaikError("CLOSED", "the node is closing"));
     const stopped = this.stopped(undefined);
     if (stopped) await waitAtMost(this.#init.context.clock, withinMs, stopped);
-    this.#runs.clear(); // no later step of the shutdown has time for them
+    for (const run of this.#runs.keys()) run.stopWaiting(); // no later step of the shutdown has time for them
+    await this.#giveUpLead();
+  }
+
+  /** Calls with the signal `node.closing` end a whole step of the shutdown earlier, during which nobody would lead. */
+  async #retireEarly(): Promise<void> {
+    await this.stopped(undefined);
+    // The code that awaits the last call may make another one.
+    this.#init.context.clock.soon(() => {
+      if (this.#calls === 0) this.#giveUpLead().catch(() => {}); // the registered work reports it
+    });
+  }
+
+  #giveUpLead(): Promise<void> {
     this.#retirement ??= this.#init.retired();
-    await this.#retirement;
+    return this.#retirement;
   }
 }

@@ -60,6 +60,11 @@ export class Campaign {
     return this.#term?.released ?? Promise.resolve();
   }
 
+  /** While this node leads, resolves when a hand-over has nothing left to wait for. The function may still be running. */
+  get drained(): Promise<void> | undefined {
+    return this.#term?.leader?.ended;
+  }
+
   /**
    * Runs `lead` in each term that this node wins, and rejects when the campaign is stopped and `lead` has ended. It does
    * not wait for the handlers of the function's work, which may themselves be waiting for it.

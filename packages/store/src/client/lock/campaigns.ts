@@ -108,7 +108,7 @@ export class Campaigns {
       stop.abort(new MosaikError("CLOSED", "the node is closed"));
       // A run that was allowed to finish may have used up `withinMs`, and still has to record its end.
       const stopMs = Math.min(electedStopMs(request.leaseMs), running ? Infinity : withinMs);
-      await waitAtMost(clock, stopMs, released);
+      await waitAtMost(clock, stopMs, campaign.drained ?? released);
       campaign.abandonTerm();
     });
     const done: Promise<never> = detached(run).finally(() => {

@@ -65,10 +65,16 @@ export class Term {
     return this.#released.promise;
   }
 
+  /** The run for which the lease is kept, if the function owns work and the term has not ended. */
+  get leader(): LeaderRun | undefined {
+    return this.#phase.state === "ended" ? undefined : this.#leader;
+  }
+
   /** Creates the run that owns the work which the function starts. */
   createLeaderRun(identity: LeaderRun["identity"]): LeaderRun {
     const { context, title, lease, leaseMs } = this.#init;
     this.#leader = new LeaderRun({
+      clock: context.clock,
       log: context.log,
       lifecycle: context.lifecycle,
       title: `the function of ${title}`,
@@ -90,11 +96,9 @@ export class Term {
     const { context, name, title } = this.#init;
     const { state } = this.#phase;
     if (state !== "stopping" && state !== "draining") return;
-    const message =
-      state === "stopping"
-        ? `the function of ${title} ignores its signal or is slow to end, so it may now run beside that of another node`
-        : `the work of ${title} is slow to end, so its handlers may now run beside those of another node`;
-    context.log.warn(message, { name });
+    const message = `the function of ${title} ignores its signal or is slow to end, so it may now run beside that of another node`;
+    if (this.#leader === undefined) context.log.warn(message, { name });
+    else this.#leader.stopWaiting();
     this.#release();
   }
 
