@@ -6,7 +6,7 @@ import { machines } from "./workload.ts";
 
 it.each([
   [2, ["fieldsRefusedByFolders", "freshReaders", "failedRuns", "slowRuns"]],
-  [1, ["refusals", "halts"]],
+  [9, ["refusals", "halts"]],
   [8, ["failingLeaders"]],
   [6, ["failingLeaders", "reluctantLeaders"]],
   [10, ["orderlyDeploys"]],
