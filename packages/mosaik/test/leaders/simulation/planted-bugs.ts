@@ -38,7 +38,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
   {
     name: "late-hand-over",
     bug: "a closing node keeps the lead until its unrelated handlers have ended",
-    patches: [{ from: "this.#init.retired();", to: "" }],
+    patches: [{ from: "this.#init.retired();", to: "Promise.resolve();" }],
     violation: /have paused for/,
     needs: hasGroup,
     seed: 1,
