@@ -127,6 +127,36 @@ it("commands that are still refused after the time of a hand-over are a problem"
     expect(leaderHost.problems).toEqual([]);
   }));
 
+it("code of a former leader stays fenced after its node has joined the group anew", () =>
+  withHosts(async (network) => {
+    const { host } = network;
+    let member = await host.start(Notes);
+    await member.when.isLeader();
+    const go = await inLead(network, member, () => outcomeOf(member.execute("add", "stale")));
+    await member.close();
+    member = await host.join(Notes);
+    await member.execute("add", "fresh");
+    await network.sleep(5_000);
+    expect(await go()).toMatchObject(refusal);
+    expect(await texts(member)).toEqual(["fresh"]);
+    expect(host.problems).toEqual(["group.commands-fenced"]);
+  }));
+
+it("a command that was sent in its term and is refused much later is no problem", () =>
+  withHosts(async (network) => {
+    const { leader, leaderHost, next } = await startTrio(network);
+    const go = await inLead(network, leader, () => outcomeOf(leader.execute("add", "cut off")));
+    const { peer } = leaderHost.node;
+    const stalls = network.hosts.map((host) => network.memory.stall(peer, host.node.peer));
+    const outcome = go();
+    await network.until(() => !leader.status.value.isLeader);
+    await network.sleep(5_500);
+    await next.execute("add", "successor");
+    for (const stall of stalls) stall[Symbol.dispose]();
+    expect(await outcome).toMatchObject(refusal);
+    expect(leaderHost.problems).not.toContain("group.commands-fenced");
+  }));
+
 it("fenced commands share a log entry with each other and with other commands", () =>
   withHosts(async ({ host }) => {
     const member = await host.start(Notes);

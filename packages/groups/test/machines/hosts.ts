@@ -73,9 +73,17 @@ export class Host {
     await this.close();
     const init = { secretKey: this.#secretKey, seededWith: "all" } as const;
     this.#node = await this.#network.start(services(), init);
+    return this.join(machine, options);
+  }
+
+  /** Joins the group with the running node. */
+  join<Machine extends MachineDefinition>(
+    machine: Machine,
+    options: HostOptions = {},
+  ): Promise<Group<Machine>> {
     const storage = memoryStorage({ disk: this.disk });
     const founders = this.#founders;
-    return this.#node.groups.join(machine, { key: testKey(), storage, founders, ...options });
+    return this.node.groups.join(machine, { key: testKey(), storage, founders, ...options });
   }
 
   async close(): Promise<void> {

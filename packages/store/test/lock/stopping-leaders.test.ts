@@ -109,6 +109,28 @@ test("a function that outlasts its term is no problem once its node has left the
     await cluster.until(() => problems().length === 0, 100);
   }));
 
+test("the hung function of a stopped call is a problem for the next calls, which can be stopped", () =>
+  inCluster(async (cluster) => {
+    const { node } = await loggingClient(cluster);
+    const problems = () => node.status.value.problems.map(({ name }) => name);
+    const hanging = Promise.withResolvers<void>();
+    const [first, second] = [new AbortController(), new AbortController()];
+    let runs = 0;
+    const run = () => ++runs === 1 && hanging.promise;
+    void node.lead("books", run, { signal: first.signal });
+    await cluster.until(() => runs === 1);
+    first.abort();
+    const waiting = node.lead("books", run, { signal: second.signal });
+    await cluster.until(() => problems().includes("leader.hung"), 20_000);
+    second.abort("enough");
+    await expect(waiting).rejects.toBe("enough");
+    void node.lead("books", run);
+    await cluster.sleep(20_000);
+    expect([runs, problems()]).toEqual([1, ["leader.hung"]]);
+    hanging.resolve();
+    await cluster.until(() => runs === 2 && problems().length === 0);
+  }));
+
 test("a run of a schedule that outlasts its term is the same problem", () =>
   inCluster(async (cluster) => {
     const { node } = await loggingClient(cluster);

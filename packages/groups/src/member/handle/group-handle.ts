@@ -533,6 +533,7 @@ export class GroupHandle implements UntypedGroup {
         if (!signal?.aborted) fence?.noteFailure(error);
         reject(error);
       });
+      if (fence?.hasLongEnded) work.reportLateCommand(fence.signal.reason);
       if (fence?.signal.aborted) return failed(fence.signal.reason);
       this.#checkMayWrite();
       checkType("a batch", "an array of commands", commands, Array.isArray(commands));

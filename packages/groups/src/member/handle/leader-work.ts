@@ -8,7 +8,9 @@ import {
   waitAtMost,
 } from "@mosaik/primitives/internal";
 import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
+import { whileRecent } from "@mosaik/transport/internal";
 import type { GroupStatus } from "../../groups.ts";
+import { GroupCommandsFenced } from "../../problems.ts";
 import { TermFence } from "./term-fence.ts";
 
 interface LeaderWorkInit {
@@ -36,7 +38,6 @@ export class LeaderWork {
   readonly #retiring = new AbortController();
   /** The runs that a hand-over waits for, each with the handle that has started it. */
   readonly #runs = new Map<LeaderRun, object>();
-  readonly #fences = new WeakSet<TermFence>();
   #fence: TermFence | undefined;
   readonly #problems: ProblemReporter;
   /** The functions and handlers that wait for a transfer, once for each of their calls. */
@@ -68,7 +69,7 @@ export class LeaderWork {
 
   /** The function or handler of this group's leader that has led to the calling code. It may have ended. */
   get caller(): LeaderScope | undefined {
-    const scope = this.isUsed ? currentLeadership() : undefined;
+    const scope = currentLeadership();
     return this.#fenceOf(scope) && scope;
   }
 
@@ -82,12 +83,18 @@ export class LeaderWork {
   /** The fence of the present term, in which this member must lead. */
   presentFence(): TermFence {
     if (this.#fence?.signal.aborted === false) return this.#fence;
-    const { context, group, machineName } = this.#init;
+    const { context, group } = this.#init;
     const status = this.#init.member()?.overview;
     invariant(status?.value.isLeader === true, "only a leader has a fence");
-    this.#fence = new TermFence({ context, group, machineName, status, problems: this.#problems });
-    this.#fences.add(this.#fence);
+    this.#fence = new TermFence({ context, group, status });
     return this.#fence;
+  }
+
+  /** Reports that code has sent a new command long after its leadership. Such code is refused for good. */
+  reportLateCommand(error: unknown): void {
+    const { group, machineName: machine } = this.#init;
+    const message = `commands to the group ${machine} are refused, because they come from code that was started in lead(), whose leadership has ended: open shared sockets, servers and timers in node.outside()`;
+    this.#problems.set(GroupCommandsFenced, { group, machine }, message, { error }, whileRecent);
   }
 
   /** Registers a call of `lead`, which the signal `stopped` ends, until the result is disposed of. */
@@ -162,7 +169,8 @@ export class LeaderWork {
   /** The fence of a function or handler, if that belongs to this group. */
   #fenceOf(scope: LeaderScope | undefined): TermFence | undefined {
     const fence = scope?.leader.fence;
-    return fence instanceof TermFence && this.#fences.has(fence) ? fence : undefined;
+    const { group, context } = this.#init;
+    return fence instanceof TermFence && fence.guards(group, context.lifecycle) ? fence : undefined;
   }
 
   /** A closing node gives up the lead as soon as the functions have ended, since its other handlers may take much longer. */

@@ -1,18 +1,14 @@
 import { type GroupId, MosaikError, type Watch } from "@mosaik/primitives";
 import { interrupt } from "@mosaik/primitives/internal";
-import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
-import { whileRecent } from "@mosaik/transport/internal";
+import type { ServiceContext } from "@mosaik/transport";
 import { leadStopMs } from "../../config.ts";
 import type { GroupStatus } from "../../groups.ts";
-import { GroupCommandsFenced } from "../../problems.ts";
 
 interface TermFenceInit {
-  readonly context: Pick<ServiceContext, "clock" | "log">;
+  readonly context: Pick<ServiceContext, "clock" | "log" | "lifecycle">;
   readonly group: GroupId;
-  readonly machineName: string;
   /** The status of a member that leads now. */
   readonly status: Watch<GroupStatus>;
-  readonly problems: ProblemReporter;
 }
 
 /** True if a member that led with the status `before` no longer has that leadership. */
@@ -50,17 +46,21 @@ export class TermFence {
     return this.#ending.signal;
   }
 
-  /** Reports a command that the fence has refused, because the rejection may be ignored. */
+  /** True if the leadership ended so long ago that even a function that is slow to stop has had its time. */
+  get hasLongEnded(): boolean {
+    return this.#init.context.clock.monotonic() - this.#endedAtMs >= leadStopMs;
+  }
+
+  /** True if it belongs to this group on the node with this lifecycle, even if that has joined the group anew. */
+  guards(group: GroupId, lifecycle: ServiceContext["lifecycle"]): boolean {
+    return group === this.#init.group && lifecycle === this.#init.context.lifecycle;
+  }
+
+  /** Logs the first command that the fence has refused, because the rejection may be ignored. */
   noteFailure(error: unknown): void {
-    if (!this.signal.aborted || error !== this.signal.reason) return;
-    const { context, group, machineName: machine, problems } = this.#init;
-    // A function that is just ending may still send a command. Code that goes on sending is refused for good.
-    if (context.clock.monotonic() - this.#endedAtMs >= leadStopMs) {
-      const message = `commands to the group ${machine} are refused, because they come from code that was started in lead(), whose leadership has ended: open shared sockets, servers and timers in node.outside()`;
-      problems.set(GroupCommandsFenced, { group, machine }, message, { error }, whileRecent);
-    } else if (!this.#hasWarned) {
-      this.#hasWarned = true;
-      context.log.warn("a command of a former leader was refused", { group, error });
-    }
+    if (this.#hasWarned || !this.signal.aborted || error !== this.signal.reason) return;
+    this.#hasWarned = true;
+    const { context, group } = this.#init;
+    context.log.warn("a command of a former leader was refused", { group, error });
   }
 }

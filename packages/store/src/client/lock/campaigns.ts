@@ -1,5 +1,6 @@
 import { MosaikError } from "@mosaik/primitives";
-import { detached, onAbort, waitAtMost } from "@mosaik/primitives/internal";
+import { abortable, detached, onAbort, waitAtMost } from "@mosaik/primitives/internal";
+import { reportIfHung } from "@mosaik/transport/internal";
 import type { CollectionRef } from "../../engine/operation.ts";
 import type { SpaceOptions } from "../../engine/spaces/names.ts";
 import type { KeyspaceClient } from "../client.ts";
@@ -48,7 +49,8 @@ export class Campaigns {
   readonly #client: KeyspaceClient;
   readonly #collection: CollectionRef;
   readonly #noun: "election" | "schedule";
-  readonly #running = new Map<string, { stop: AbortController; done: Promise<unknown> }>();
+  /** The latest call for each name, until its function and those of the calls before it have ended. */
+  readonly #running = new Map<string, { stop: AbortController; ended: Promise<unknown> }>();
   #closed: MosaikError | undefined;
 
   /** @param noun - the word for an election in error and log messages. */
@@ -86,18 +88,27 @@ export class Campaigns {
     }
     const stop = new AbortController();
     const listening = onAbort(signal, (reason) => stop.abort(reason));
+    const title = `the ${this.#noun} "${name}"`;
     const campaign = new Campaign({
       client: this.#client,
       name,
-      title: `the ${this.#noun} "${name}"`,
+      title,
       request,
       spreads: spread,
       ownsWork: this.#noun === "election",
       stopped: stop.signal,
     });
     const run = async (): Promise<never> => {
-      // The function of a call that was just stopped may still be running.
-      await earlier?.done.catch(() => {});
+      if (earlier !== undefined) {
+        // The function of a call that was stopped may still be running.
+        using _hanging = reportIfHung(this.#client.context, {
+          title: `the function of ${title}`,
+          interrupted: earlier.stop.signal,
+          stopMs: electedStopMs(request.leaseMs),
+          stopped: stop.signal,
+        });
+        await abortable(earlier.ended, stop.signal);
+      }
       return campaign.run(lead);
     };
     let isTerminated = false;
@@ -111,15 +122,15 @@ export class Campaigns {
       await waitAtMost(clock, stopMs, campaign.drained ?? released);
       campaign.abandonTerm();
     });
-    const done: Promise<never> = detached(run).finally(() => {
-      listening[Symbol.dispose]();
+    const done: Promise<never> = detached(run).finally(() => listening[Symbol.dispose]());
+    const ended = Promise.allSettled([earlier?.ended, done]).then(() => {
       if (this.#running.get(name)?.stop === stop) this.#running.delete(name);
     });
     // The lock is kept for the handlers of the function's work, which a closing node must wait for too.
     const released = Promise.allSettled([done])
       .then(() => campaign.released)
       .then(() => work[Symbol.dispose]());
-    this.#running.set(name, { stop, done });
+    this.#running.set(name, { stop, ended });
     // The function has been told to stop, but the code that awaits the election has not.
     const outcome = done.finally(() => (isTerminated ? lifecycle.untilExit(signal) : undefined));
     outcome.catch(() => {});
