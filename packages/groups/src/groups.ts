@@ -619,6 +619,7 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
    *   five seconds after the term, the node reports `group.commands-fenced`.
    * - The same holds for the handlers of its streams and functions. Handlers of jobs and of a log's events have a lease
    *   of their own, so their commands are accepted in any term.
+   * - A `lead` or `schedule` that it calls has a leadership of its own, and ends only if you pass it the signal.
    *
    * If `run` throws, its signal aborts, the error is logged, and it is called again after a pause that grows from 0.1 to
    * 10 seconds.
@@ -634,8 +635,9 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
    * while that run lasts gives way after five seconds, the next time after five minutes, and then after an hour.
    *
    * A planned hand-over aborts the run's signal, waits up to five seconds for the run and its handlers, and then passes
-   * the leadership on. Aborting `signal`, or closing the handle or the node, aborts the run too, and `lead` rejects once
-   * the run has ended.
+   * the leadership on. It does not wait for a streamed output without a deadline, and only 250 ms for a run that has
+   * called `node.close()`. Aborting `signal`, or closing the handle or the node, aborts the run too, and `lead` rejects
+   * once the run has ended. Such a run is not reported as hung.
    *
    * Several calls of `lead` are independent. On an observer, `run` is never called. The problem `handler.failing`
    * lasts until `lead` ends, or for five minutes after the last throw. Bad arguments throw at once.

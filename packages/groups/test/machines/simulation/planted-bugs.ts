@@ -57,7 +57,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     patches: [
       {
         from: "await leadTerm(init, throws, signal);",
-        to: 'await Promise.race([leadTerm(init, throws, signal), group.when.isFollower()]);',
+        to: "await Promise.race([leadTerm(init, throws, signal), group.when.isFollower()]);",
       },
     ],
     violation: /two runs/,

@@ -23,7 +23,8 @@ export interface Elections {
    *   ignored. To give up or to take turns, abort the option `signal`.
    * - Code that the function starts stays in that leadership for good, unless you start it in `node.outside()`.
    *   The workers and served functions that it opens close when the `signal` aborts, or at once if it has
-   *   aborted. mosaik stops nothing else, so end your timers and loops with the `signal`.
+   *   aborted. mosaik stops nothing else, so end your timers and loops with the `signal`, and pass it to a nested
+   *   `lead` or `schedule`.
    * - If the leader crashes or is cut off, its `signal` aborts, and the function starts on another
    *   node within 11 seconds, with the default `leaseMs`.
    * - If the leader closes, the function and the running handlers of its work get `leaseMs` to end,
@@ -38,8 +39,9 @@ export interface Elections {
    * The reason of the function's `signal` has the code `CLOSED` if the leader closes, withdraws or steps down, and
    * the node then keeps renewing the lease, so transactions with `{ lock }` still commit. It has the code
    * `LEASE_LOST` if the lease is lost, and the next leader then does not wait. When the time to end is up, the node
-   * logs a warning and gives up the lease. Until the function has ended, the node reports `leader.hung`, and
-   * does not start it again.
+   * logs a warning and gives up the lease. Until the function has ended, the node does not start it again, and reports
+   * `leader.hung` while a call waits for that. A hand-over does not wait for a streamed output without a deadline, and
+   * only 250 ms for a function that has called `node.close()`.
    *
    * Handlers of its work that outlast this time run on beside the successor, until the time limit of their `close()`.
    * The function can still set that limit after its signal has aborted.
