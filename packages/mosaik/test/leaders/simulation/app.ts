@@ -1,7 +1,7 @@
 import { AsyncResource } from "node:async_hooks";
 import { every, onAbort, sleep } from "@mosaik/primitives/internal";
 import type { Process, Program, Simulation } from "@mosaik/simulator";
-import { defineFunction, defineQueue, isMosaikError } from "mosaik";
+import { defineFunction, defineQueue, isMosaikError, itemsOf } from "mosaik";
 import { z } from "zod";
 import { type Call, describeRun, type Journal, type Run, type Task } from "./journal.ts";
 import { type ChainGroup, joinChain, type Mandate, type Office, stand } from "./office.ts";
@@ -9,6 +9,8 @@ import type { Plan, Shape } from "./plan.ts";
 
 /** Its input is the position of the call in the journal. */
 const Submit = defineFunction("submit", { input: z.int(), output: z.void(), idempotent: true });
+/** It streams the leader's token without end. A hand-over must not wait for that. */
+const Follow = defineFunction("follow", { output: itemsOf(z.int()) });
 const Imports = defineQueue("imports", { schema: z.null() });
 /** Every node serves it, whoever leads. Its input says how long it takes, in milliseconds. */
 const Report = defineFunction("report", { input: z.int(), output: z.void() });
@@ -133,6 +135,10 @@ export class Sequencer implements Program {
       return this.#work("call", run, mandate);
     };
     node.functions.serve(Submit, answer, options);
+    async function* follow(_: unknown, call: { signal: AbortSignal }) {
+      for (; ; await sleep(clock, 1_000, call.signal)) yield run.token;
+    }
+    node.functions.serve(Follow, follow, options);
     const imports = await node.open(Imports, { signal });
     const openWorker = () =>
       imports.work(() => this.#work("job", run, mandate), { concurrency: 32, ...options });
@@ -181,7 +187,7 @@ export class Sequencer implements Program {
   }
 }
 
-/** A process that never leads. It sends calls and jobs at a steady pace, and observes the group. */
+/** A process that never leads. It sends calls and jobs at a steady pace, follows a stream of the leader, and observes the group. */
 export class Client {
   group: ChainGroup | undefined;
   readonly #stage: Stage;
@@ -191,6 +197,7 @@ export class Client {
     this.#stage = stage;
     this.#process = process;
     void this.#send();
+    void this.#follow();
   }
 
   async #send(): Promise<void> {
@@ -201,6 +208,18 @@ export class Client {
       if (!this.#stage.hasLoad) continue;
       void this.#call();
       imports.add(null).catch(tolerate);
+    }
+  }
+
+  async #follow(): Promise<void> {
+    const { node, clock } = this.#process;
+    for (; ; await sleep(clock, paceMs)) {
+      try {
+        for await (const token of await node.functions.call(Follow))
+          if (token !== this.#stage.journal.runs.at(-1)?.token) break;
+      } catch (error) {
+        tolerate(error);
+      }
     }
   }
 

@@ -149,4 +149,11 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     needs: hasGroup,
     seed: 1,
   },
+  {
+    name: "endless-stream-awaited",
+    bug: "a hand-over waits for a streamed output without a deadline",
+    patches: [{ from: "leaderScope.excuse();", to: ";" }],
+    violation: /have paused for/,
+    seed: 1,
+  },
 ];
