@@ -15,6 +15,15 @@ function lostPoolsMax({ handlers, poolShare }: Plan): number {
   return 3; // 489184b8b, which limits no starts, loses up to 3.7 after a slow call, and up to 9 after a spike
 }
 
+/**
+ * How many pools may miss their deadlines after a slow call. A pool can fall out of step again while it recovers, which
+ * needs no limit on starts: without one, seed 699836661 misses 1.2 pools, and two handlers miss up to 3.7.
+ */
+function missedPoolsMax(plan: Plan): number {
+  const pools = lostPoolsMax(plan);
+  return pools === 0 ? 0 : pools + 1;
+}
+
 /** Cached calls blur the estimate of the work, which a long query makes costly. 489184b8b stays below both figures. */
 function goodputMin({ cachedShare, queryMs, timeoutMs }: Plan): number {
   return cachedShare > 0 && queryMs >= timeoutMs / 20 ? 0.5 : 0.7;
@@ -42,7 +51,10 @@ export const overload: Workload<Plan> = {
 
     async function slowCall(): Promise<void> {
       const tally = await clients.pool(8, { slowCall: dice.between(0, capacity) });
-      expectAnswers("a pool with one slow call", tally, 1 + outOfStepMax);
+      const client = "a pool with one slow call";
+      expectAnswers(client, tally, 1 + missedPoolsMax(plan) * clients.poolSize);
+      if (tally.refused > outOfStepMax)
+        sim.violation(`${client} was refused ${tally.refused} times`);
     }
 
     async function spike(): Promise<void> {
