@@ -67,8 +67,8 @@ export {
   frameLength,
   writeFrameHeader,
 } from "./framing.ts";
-export { afterIdle } from "./idle-timeout.ts";
 export { reportIfHung } from "./hung-runs.ts";
+export { afterIdle } from "./idle-timeout.ts";
 export { isInvite } from "./invite.ts";
 export { closeTimeoutOf, NodeLifecycle } from "./lifecycle.ts";
 export { transportMetrics } from "./metrics.ts";
