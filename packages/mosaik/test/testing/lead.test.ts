@@ -1,6 +1,6 @@
 import { ProblemsSection } from "@mosaik/transport/internal";
 import { createGroupKey, defineMachine, silentLogger } from "mosaik";
-import { createTestNode } from "mosaik/testing";
+import { createTestCluster, createTestNode } from "mosaik/testing";
 import { expect, it } from "vitest";
 
 const Ticks = defineMachine("ticks", {
@@ -57,4 +57,22 @@ it("tells the operator of a leader that keeps failing what a throw means", async
   expect(JSON.stringify(await inspection.read(ProblemsSection))).toMatch(
     /"remedy":"[^"]*cannot lead, so catch[^"]*a timeout/,
   );
+});
+
+it("does not skip the wait after which a leader with a hung run gives way", async () => {
+  await using cluster = await createTestCluster({ dataNodes: 1, log: silentLogger });
+  const nodes = await Promise.all([1, 2, 3].map(() => cluster.addNode({ hasDisk: true })));
+  const options = { key: createGroupKey(), founders: nodes.map(({ peer }) => peer) };
+  const members = await Promise.all(nodes.map((node) => node.groups.join(Ticks, options)));
+  const runs: number[] = [];
+  for (const [at, node] of nodes.entries())
+    void members[at]?.lead(() => runs.push(at) === 1 && node.sleep(3_600_000));
+  await cluster.advanceUntil(() => runs.length === 1);
+  const hung = members.find((_, at) => at === runs[0]) ?? expect.unreachable();
+  await hung.transferLeadership();
+  await cluster.advance(10_000);
+  await hung.transferLeadership(options.founders[members.indexOf(hung)]);
+  expect(runs).toHaveLength(2);
+  await cluster.advance(60_000);
+  expect(runs).toHaveLength(3);
 });

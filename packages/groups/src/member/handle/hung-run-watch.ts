@@ -40,8 +40,11 @@ export class HungRunWatch implements Disposable {
   #review(): void {
     const { clock, status, isPaused } = this.#init;
     if (this.#state === "watching" && status.value.isLeader && !isPaused.value) {
-      const waitMs = hungLeaderWaitsMs.first[this.#attempts] ?? hungLeaderWaitsMs.later;
-      this.#timer ??= clock.after(waitMs, () => void this.#giveWay());
+      if (this.#timer !== undefined) return;
+      const earlyMs = hungLeaderWaitsMs.first[this.#attempts];
+      this.#timer = clock.after(earlyMs ?? hungLeaderWaitsMs.later, () => void this.#giveWay());
+      // The test kit would take this timer for a heartbeat. The later waits go on for ever, so it has to skip those.
+      if (earlyMs !== undefined) clock.preventSkips?.(earlyMs);
     } else {
       this.#timer?.cancel();
       this.#timer = undefined;
