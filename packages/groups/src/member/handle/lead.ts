@@ -74,6 +74,16 @@ async function leadTerm(init: LeadInit, throws: LeadFailures, signal: AbortSigna
     if (hasLostLead(first, now)) end();
   });
   using _pausing = work.isPaused.subscribe(() => end(work.pauseCause));
+  const callWatched = async (leader: LeaderRun): Promise<void> => {
+    using _hanging = reportIfHung(context, {
+      title,
+      interrupted: leadership.signal,
+      stopMs: leadStopMs,
+      stopped: signal,
+      whileStopping: () => giveWayIfHung(init, leader, signal),
+    });
+    await leader.call((signal) => run({ signal, token: term }));
+  };
   throws.beginTerm();
   for (let failures = 1; !leadership.signal.aborted; failures++) {
     const leader = new LeaderRun({
@@ -90,14 +100,7 @@ async function leadTerm(init: LeadInit, throws: LeadFailures, signal: AbortSigna
     work.addRun(group, leader);
     let givesWay = false;
     try {
-      using _hanging = reportIfHung(context, {
-        title,
-        interrupted: leadership.signal,
-        stopMs: leadStopMs,
-        stopped: signal,
-        whileStopping: () => giveWayIfHung(init, leader, signal),
-      });
-      return await leader.call((signal) => run({ signal, token: term }));
+      return await callWatched(leader);
     } catch (error) {
       if (![leader.signal, signal, fence.signal].some((each) => isAbortOf(each, error)))
         log.error("the function of lead() failed", { group: group.id, term, failures, error });
