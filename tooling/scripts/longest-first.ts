@@ -5,7 +5,7 @@ import { BaseSequencer, type TestSpecification } from "vitest/node";
  * are not listed, because they would starve each other if they all started together.
  */
 const longRunning =
-  /tooling\/(doctest|site|simulator)\/|\/(reach|loading|project|power|frozen|security-guide)\./;
+  /tooling\/(doctest|site|simulator)\/|cli\/test\/story\/|\/(reach|loading|project|power|frozen|failing-process|security-guide)\./;
 
 /**
  * Starts the long tests first, so that no processor idles while the last of them ends. In a new clone, Vitest knows no

@@ -143,6 +143,9 @@ const reportsOf = ({ node }: WorkerProcess): string[] =>
     .map(({ message }) => message);
 
 describe.each(kinds)("$kind", { tags: "slow" }, (work) => {
+  // Workflows and logs have the circuit of jobs. On every change, two tests show that they use it, and jobs run all four.
+  const tags = work.kind === "workflows" || work.kind === "logs" ? ["nightly"] : [];
+
   test("beside a process that always throws, 0.9 of the work gets done that would if it were killed", async () => {
     const doneIf = async (fault: "killed" | "broken"): Promise<number> => {
       await using scene = await start(work);
@@ -175,7 +178,9 @@ describe.each(kinds)("$kind", { tags: "slow" }, (work) => {
     expect(reportsOf(first)).toEqual([]);
   });
 
-  test("after all have thrown for a minute, all have work within 5 s of the first success", async () => {
+  test("after all have thrown for a minute, all have work within 5 s of the first success", {
+    tags,
+  }, async () => {
     await using scene = await start(work);
     const newKeys = (number: number): Input => ({ key: `key-${number}`, isBad: false });
     for (const process of scene.processes) process.isBroken = true;
@@ -189,7 +194,9 @@ describe.each(kinds)("$kind", { tags: "slow" }, (work) => {
     expect(Math.min(...scene.processes.map(({ done }) => done))).toBeGreaterThan(5);
   });
 
-  test("if half of the inputs fail everywhere, 0.8 of the work gets done that would if circuits never opened", async () => {
+  test("if half of the inputs fail everywhere, 0.8 of the work gets done that would if circuits never opened", {
+    tags,
+  }, async () => {
     const measure = async (): Promise<number> => {
       await using scene = await start(work);
       return await scene.supply(10_000, rates.full, halfBad);
