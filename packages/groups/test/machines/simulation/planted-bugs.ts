@@ -49,7 +49,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     ],
     violation: /of earlier terms/,
     needs: ({ deploys }) => deploys === "correct",
-    seed: 2,
+    seed: 32,
   },
   {
     name: "overlapping-lead",
