@@ -46,7 +46,7 @@ it("a leader forgets a request whose target stays away, and stops no function fo
     expect(signals.map(({ aborted }) => aborted)).toEqual([false]);
   }));
 
-// COMPAT(9b0124bb5): its leaders drop a request whose target they have not heard of late.
+// COMPAT(9b0124bb5): its leaders drop a request whose target has been silent.
 it("a transfer succeeds although the leader drops the first request", () =>
   withHosts(async (network) => {
     const { next, third } = await startTrio(network);

@@ -45,7 +45,7 @@ interface TransferCaller {
  * 3. A transfer tries each target once in a term, because a request that fails stops writes for an election timeout.
  * 4. A reluctant leader hands over once a normal voter has caught up.
  * 5. Whoever asks, the leader first checks the target, and then stops its functions of `lead`.
- * 6. The leader keeps the latest request whose target it has not heard of late, because the asker cannot know that.
+ * 6. The leader keeps the latest request whose target has been silent, because the asker cannot know of that silence.
  */
 export class Succession {
   readonly #init: SuccessionInit;
@@ -222,7 +222,7 @@ export class Succession {
   #remindLeader(to: MemberId): Timer {
     const { clock, driver, leaderClient } = this.#init;
     const { term, limits } = driver.status;
-    // COMPAT(9b0124bb5): its leaders drop a request whose target they have not heard of late.
+    // COMPAT(9b0124bb5): its leaders drop a request whose target has been silent.
     return clock.after(limits.minElectionMs - limits.heartbeatMs, () => {
       if (driver.status.term === term) leaderClient.transfer(to);
     });
