@@ -36,6 +36,11 @@ beforeEach(async () => {
 });
 afterEach(() => rm(dir, { recursive: true }));
 
+/** Removes a file or a folder in one step. `rm` fails if a node creates a file in it meanwhile. */
+async function removeAtOnce(path: string): Promise<void> {
+  await rename(path, join(await mkdtemp(join(dir, "removed-")), "files"));
+}
+
 const start = (secretKey?: Uint8Array): Promise<Node> =>
   createNode({
     network: "data",
@@ -178,7 +183,7 @@ test("a folder is free for another node when its node has closed or failed to st
 });
 
 test.each([
-  ["removed", (path: string) => rm(path, { recursive: true })],
+  ["removed", removeAtOnce],
   [
     "replaced",
     async (path: string) => {
@@ -224,7 +229,7 @@ test("a data node whose files are removed is not ready, and the verdict says why
   const patience = { timeout: 60_000 };
   await expect.poll(readiness, patience).toBe("200 ready");
   // The folder itself stays, as the mount point of a volume does.
-  for (const name of await readdir(path)) await rm(join(path, name), { recursive: true });
+  for (const name of await readdir(path)) await removeAtOnce(join(path, name));
   await expect.poll(readiness, patience).toBe("503 the files of the data node were removed");
   using watch = watchNetwork(node);
   await expect
