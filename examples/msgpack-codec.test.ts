@@ -157,7 +157,7 @@ test("a late recorder stores the blocks in a log with the default codec", {
   const cluster = await setUpProducer();
   const node = await cluster.addNode();
   const log = await node.open(defineEventLog("blocks", { schema }));
-  node.streams.record(Blocks, log);
+  node.streams.record(Blocks, log, { unknownFields: "drop" });
   const replayed: Block[] = [];
   for await (const { value } of log.read()) {
     if (replayed.push(value) === 2) break;

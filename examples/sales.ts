@@ -20,7 +20,7 @@ if (role === "shop") {
   const sales = node.streams.produce(Sales, { recent: { items: 1_000 } });
   setInterval(() => sales.trySend({ city: "Bonn", cents: 100 }), 1_000);
 } else if (role === "recorder") {
-  node.streams.record(Sales, await node.open(History));
+  node.streams.record(Sales, await node.open(History), { unknownFields: "keep" });
 } else {
   const revenue = node.views.fold(Revenue);
   await revenue.when.ready();

@@ -16,7 +16,7 @@ async function* additions(count: number) {
 }
 
 async function record(node: Node): Promise<void> {
-  node.streams.record(Updates, await node.open(History));
+  node.streams.record(Updates, await node.open(History), { unknownFields: "keep" });
 }
 
 test("a late view has the levels that no delta has touched", async () => {

@@ -165,7 +165,10 @@ test("the items that a recording lacks are listed, and named where they are miss
   const log = await node.open(defineEventLog("recorded", { schema: z.number() }));
   // The log does not accept a text, so the recording lacks those items.
   const Items = defineStream("items", { schema: z.any() });
-  await using _recorder = node.streams.record(Items, log, { onGap: () => {} });
+  await using _recorder = node.streams.record(Items, log, {
+    unknownFields: "drop",
+    onGap: () => {},
+  });
   await using producer = node.streams.produce(Items);
   await producer.sendMany([1, "a", "b", 2]);
   await expect.poll(() => log.status()).toMatchObject({ nextOffset: 2 });
@@ -184,7 +187,10 @@ test("a log is shown with its recorders and views, also if a node cannot be insp
   const Sales = defineEventLog("sales", { schema: z.number() });
   const log = await node.open(Sales);
   const Till = defineStream("till", { schema: z.any() });
-  await using _recorder = node.streams.record(Till, log, { onGap: () => {} });
+  await using _recorder = node.streams.record(Till, log, {
+    unknownFields: "drop",
+    onGap: () => {},
+  });
   await using producer = node.streams.produce(Till);
   await producer.sendMany([1, "unreadable", 2, 3]);
   await expect.poll(() => log.status()).toMatchObject({ nextOffset: 3 });

@@ -416,7 +416,7 @@ it("record() leaves no consumer open if the log refuses the recording", () =>
         throw new Error("refused");
       },
     };
-    expect(() => node.streams.record(Readings, log)).toThrow("refused");
+    expect(() => node.streams.record(Readings, log, { unknownFields: "drop" })).toThrow("refused");
     const { catalog } = node.discovery;
     await cluster.sleep(1_000);
     expect([...(catalog.value.me.offers.get("stream.consumer") ?? [])]).toEqual([]);

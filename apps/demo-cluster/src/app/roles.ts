@@ -62,7 +62,7 @@ async function aggregator({ node, key }: Process): Promise<void> {
 
 /** Records the stream of readings, so that others can replay it. */
 async function recorder({ node }: Process): Promise<void> {
-  node.streams.record(Readings, await node.open(History));
+  node.streams.record(Readings, await node.open(History), { unknownFields: "keep" });
 }
 
 /** Folds all readings of the past into a view, which then follows the new readings. */

@@ -341,7 +341,10 @@ it("a recording shows its recorders, its views, and how many items it lacks wher
   const readings = await worker.open(Readings);
   // The log does not accept a text, so the recording lacks those items.
   const Items = defineStream("items", { schema: v.any() });
-  await using _recorder = worker.streams.record(Items, readings, { onGap: () => {} });
+  await using _recorder = worker.streams.record(Items, readings, {
+    unknownFields: "drop",
+    onGap: () => {},
+  });
   await using producer = worker.streams.produce(Items);
   await producer.sendMany([10, "a", "b", 20]);
   const page = await open("?s=logs&sel=readings");

@@ -21,9 +21,10 @@ export function join(place: NodePlace): Promise<Node> {
   return createNode({ listen: ["127.0.0.1:0"], mdns: false, ...place });
 }
 
-/** Starts a recorder. A gap ends the process, and thus fails the case. */
+/** Starts a recorder, which stores whole items as the other systems do. A gap ends the process, and thus fails the case. */
 export async function record(node: Node): Promise<void> {
   node.streams.record(QuoteStream, await node.open(QuoteLog), {
+    unknownFields: "keep",
     onGap({ count }) {
       console.error(`the recorder has missed ${count} items`);
       process.exit(1);

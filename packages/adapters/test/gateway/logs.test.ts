@@ -46,7 +46,7 @@ test("an event of a recording says how many items are missing before it", async 
   const { send } = connect(node, { eventLogs });
   // The log does not accept a text, so the recording lacks those items.
   const Items = defineStream("items", { schema: z.any() });
-  node.streams.record(Items, await node.open(Numbers), { onGap: () => {} });
+  node.streams.record(Items, await node.open(Numbers), { unknownFields: "drop", onGap: () => {} });
   await node.streams.produce(Items).sendMany([1, "a", "b", 2]);
   await node.sleep(500);
   const { events } = (await send(`GET ${path}`)).body;

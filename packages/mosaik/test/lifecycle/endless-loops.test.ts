@@ -427,7 +427,10 @@ const starters: Record<string, (scene: Scene) => Running | Promise<Running>> = {
   },
   "record()": async ({ node, signal }) => {
     const producer = node.streams.produce(Stream);
-    const handle = node.streams.record(Stream, await node.open(Log), { signal });
+    const handle = node.streams.record(Stream, await node.open(Log), {
+      unknownFields: "drop",
+      signal,
+    });
     return { handle, isRunning: () => producer.consumers.length > 0 };
   },
   "watchNetwork()": ({ node, signal }) =>

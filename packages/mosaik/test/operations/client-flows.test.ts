@@ -63,7 +63,7 @@ test("a worker that has lost its registration in an outage is still reported", {
 test("a node reports its recorders until they close, and which events its views have read", async () => {
   await using node = await createTestNode();
   const Sales = defineStream("sales", { schema });
-  const recorder = node.streams.record(Sales, await node.open(Payments));
+  const recorder = node.streams.record(Sales, await node.open(Payments), { unknownFields: "drop" });
   const initial = () => 0;
   node.views.fold(defineView("count", { from: Payments, initial, reduce: (count) => count + 1 }));
   await node.streams.produce(Sales).sendMany(["lamp", "desk"]);

@@ -124,7 +124,7 @@ export const roles = {
 
   async recorder(node, tell) {
     const history = await patiently(() => node.open(History));
-    node.streams.record(Numbers, history);
+    node.streams.record(Numbers, history, { unknownFields: "drop" });
     history.work("count", async (_number, run) => {
       if (run.offset >= 10) await hangIfDoomed(node, tell);
       await run.acknowledge((tx) => tx.open(Handled).increment(run.offset, 1));

@@ -17,7 +17,10 @@ test.each([
   const member = await cluster.addNode({ tags: ["trading"], services: { zones: zones() } });
   const outsider = await cluster.addNode();
   const zone = await member.zones.join(Trading);
-  member.streams.record(zone.stream(Orders), await member.open(History), expected.options);
+  member.streams.record(zone.stream(Orders), await member.open(History), {
+    unknownFields: "drop",
+    ...expected.options,
+  });
   await zone.produce(Orders).send("a book");
   await cluster.advance(2_000);
   expect((await (await outsider.open(History)).status()).nextOffset).toBe(expected.events);

@@ -12,7 +12,7 @@ export async function startLossyRecording(cluster: Cluster, options: NumberOptio
   const Numbers = defineStream("numbers", { schema: z.number(), partitionBy: () => "key" });
   const node = await viewer(cluster);
   const log = await node.open(numbers({ ...options, schema: z.number().nonnegative() }));
-  node.streams.record(Numbers, log, { onGap: () => {} });
+  node.streams.record(Numbers, log, { unknownFields: "drop", onGap: () => {} });
   const producer = node.streams.produce(Numbers);
   return {
     /** Sends items, and leaves the recorder the time to write them. */

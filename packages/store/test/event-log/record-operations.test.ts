@@ -124,7 +124,10 @@ test("a run that was begun at level 1 is continued at level 2", { tags: "slow" }
     const Numbers = defineStream("numbers", { schema: z.number() });
     const log = await node.open(numbers({ schema: z.number().refine((n) => n % 1_000 !== 500) }));
     const gaps: unknown[] = [];
-    const recorder = node.streams.record(Numbers, log, { onGap: ({ count }) => gaps.push(count) });
+    const recorder = node.streams.record(Numbers, log, {
+      unknownFields: "drop",
+      onGap: ({ count }) => gaps.push(count),
+    });
     const producer = source.streams.produce(Numbers, { recent: { items: 2_000 } });
     await producer.sendMany(range(0, 1_000));
     await cluster.sleep(2_000);
@@ -135,7 +138,7 @@ test("a run that was begun at level 1 is continued at level 2", { tags: "slow" }
     await cluster.restart(server, {}, { registry: new Registry(builtInKinds, 2) });
     await cluster.sleep(15_000);
     await producer.sendMany(range(1_000, 2_000));
-    node.streams.record(Numbers, log);
+    node.streams.record(Numbers, log, { unknownFields: "drop" });
     await cluster.sleep(2_000);
     const run = `${source.peer}:${producer.position.incarnation}`;
     expect(await contentsOf(log)).toEqual(
@@ -153,7 +156,7 @@ test("at level 1, many consumer groups do not stall interleaved feeds", { tags: 
     const Numbers = defineStream("numbers", { schema: z.number() });
     const log = await node.open(numbers());
     for (const group of range(0, 100)) log.work(`g${group}`, () => {}, { concurrency: 32 });
-    node.streams.record(Numbers, log);
+    node.streams.record(Numbers, log, { unknownFields: "drop" });
     const feeds = [await viewer(cluster), await viewer(cluster)].map(({ streams }) =>
       streams.produce(Numbers),
     );

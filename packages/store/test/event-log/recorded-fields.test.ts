@@ -1,4 +1,4 @@
-import { cborCodec, type Schema } from "@mosaik/primitives";
+import { cborCodec, type Logger, type Schema, silentLogger } from "@mosaik/primitives";
 import { defineStream, type RecordOptions, type StreamOptions } from "@mosaik/streams";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
@@ -9,6 +9,7 @@ import { viewer } from "../view/setup.ts";
 const Old = z.object({ price: z.number() });
 const New = Old.extend({ fee: z.number().optional() });
 const keep = { unknownFields: "keep" } as const;
+const drop = { unknownFields: "drop" } as const;
 
 interface Setup {
   /** The recorder's definitions. Both have the schema `Old` by default. */
@@ -16,44 +17,46 @@ interface Setup {
     readonly schema?: Schema | undefined;
   };
   readonly log?: Omit<EventLogOptions<unknown>, "schema"> & { readonly schema?: Schema };
+  /** Default: `keep`. */
   readonly options?: RecordOptions;
   /** The schema of the feed. Default: none. */
   readonly feedSchema?: Schema;
 }
 
-/** Records what a feed sends. Returns the stored values, and the problems of the recorder's node. */
-async function record(items: readonly unknown[], { stream, log, options, feedSchema }: Setup = {}) {
+/** Records what a feed sends. Returns the stored values, and the warnings of the recorder's node. */
+async function record(
+  items: readonly unknown[],
+  { stream, log, options = keep, feedSchema }: Setup = {},
+) {
   const stored: unknown[] = [];
-  const problems: unknown[] = [];
+  const warnings: unknown[] = [];
+  const logger: Logger = {
+    ...silentLogger,
+    warn: (...line) => void warnings.push(line),
+    child: () => logger,
+  };
   await inCluster(async (cluster) => {
     await cluster.dataNode({ founders: 1 });
-    const [node, feed] = [await viewer(cluster), await viewer(cluster)];
+    const [node, feed] = [await viewer(cluster, { log: logger }), await viewer(cluster)];
     const history = await node.open(defineEventLog<unknown>("history", { schema: Old, ...log }));
     const Trades = defineStream<unknown>("trades", {
       schema: Old,
       ...stream,
     } as StreamOptions<unknown>);
-    const recorder = node.streams.record(Trades, history, options);
+    node.streams.record(Trades, history, options);
     const Fed = defineStream<unknown>("trades", feedSchema && { schema: feedSchema });
     await feed.streams.produce(Fed, { recent: {} }).sendMany(items);
     await cluster.sleep(500);
     const raw = await feed.open(defineEventLog("history", { ...log, schema: z.unknown() }));
     for await (const { value } of raw.read({ follow: false })) stored.push(value);
-    problems.push(...node.status.value.problems);
-    await recorder.close();
     expect(node.status.value.problems).toEqual([]);
   });
-  return { stored, problems };
+  return { stored, warnings };
 }
 
-function dropped(text: string) {
-  return [
-    expect.objectContaining({
-      name: "recorder.drops-fields",
-      severity: "warning",
-      message: expect.stringContaining(text),
-    }),
-  ];
+function dropped(fields: string) {
+  const facts = { stream: "trades", log: "history", fields };
+  return [[expect.stringContaining("cannot keep some fields"), facts]];
 }
 
 describe.each<[string, Setup]>([
@@ -69,28 +72,22 @@ describe.each<[string, Setup]>([
   const items = [{ price: 1 }, { price: 2, fee: 1 }, { price: 3, fee: 2 }];
   const stripped = [{ price: 1 }, { price: 2 }, { price: 3 }];
 
-  test("is dropped with a problem by default", async () => {
-    expect(await record(items, setup)).toEqual({ stored: stripped, problems: dropped('"fee"') });
+  test('is left out with "drop"', async () => {
+    const outcome = await record(items, { ...setup, options: drop });
+    expect(outcome).toEqual({ stored: stripped, warnings: [] });
   });
 
   test('is stored with "keep"', async () => {
-    const outcome = await record(items, { ...setup, options: keep });
-    expect(outcome).toEqual({ stored: items, problems: [] });
+    const outcome = await record(items, setup);
+    expect(outcome).toEqual({ stored: items, warnings: [] });
   });
 });
 
 test("packed items are stored as the codec encodes them", async () => {
   const schema = Old.extend({ at: z.date() });
   const items = [{ price: 1, at: new Date(1) }];
-  const setup = { stream: { schema }, log: { schema }, feedSchema: schema, options: keep };
-  expect(await record(items, setup)).toEqual({ stored: items, problems: [] });
-});
-
-test('"drop" leaves out what the schema omits, without a problem', async () => {
-  const outcome = await record([{ price: 1, card: "4242" }], {
-    options: { unknownFields: "drop" },
-  });
-  expect(outcome).toEqual({ stored: [{ price: 1 }], problems: [] });
+  const setup = { stream: { schema }, log: { schema }, feedSchema: schema };
+  expect(await record(items, setup)).toEqual({ stored: items, warnings: [] });
 });
 
 test("a default of the log does not hide that the stream's schema has stripped the field", {
@@ -98,8 +95,7 @@ test("a default of the log does not hide that the stream's schema has stripped t
 }, async () => {
   const log = { schema: Old.extend({ fee: z.number().default(0) }) };
   const items = [{ price: 1, fee: 5 }];
-  expect((await record(items, { log })).problems).toEqual(dropped('"fee"'));
-  expect(await record(items, { log, options: keep })).toEqual({ stored: items, problems: [] });
+  expect(await record(items, { log })).toEqual({ stored: items, warnings: [] });
 });
 
 test("an added field does not hide a stripped field of the same length", async () => {
@@ -111,10 +107,12 @@ test("an added field does not hide a stripped field of the same length", async (
     { stream: added, log: taxed },
     { stream: { ...taxed, version: 2, previous: { 1: { read } } }, log: taxed },
   ])
-    expect((await record([{ price: 1, fee: 5 }], setup)).problems).toEqual(dropped('"fee"'));
+    expect((await record([{ price: 1, fee: 5 }], setup)).stored).toEqual([
+      { price: 1, fee: 5, tax: 0 },
+    ]);
 });
 
-test("defaults, changed values and another order of fields are no problem", async () => {
+test("defaults, changed values and another order of fields cause no warning", async () => {
   const schema = z.object({
     side: z.string().default("buy"),
     note: z.preprocess((note) => note ?? undefined, z.string().optional()),
@@ -124,24 +122,23 @@ test("defaults, changed values and another order of fields are no problem", asyn
   const items = [{ at: 0, symbol: "eur", note: null }];
   expect(await record(items, { stream: { schema }, log: { schema } })).toEqual({
     stored: [{ side: "buy", symbol: "EUR", at: new Date(0) }],
-    problems: [],
+    warnings: [],
   });
 });
 
 test("a conversion from an earlier version strips nothing, but the schema after it can", async () => {
   const read = ({ cost, ...others }: { cost: number }) => ({ price: cost, ...others });
   const stream = { version: 2, previous: { 1: { read } } };
-  expect(await record([{ cost: 1 }], { stream })).toEqual({ stored: [{ price: 1 }], problems: [] });
-  const { stored } = await record([{ cost: 1, fee: 2 }], { stream, options: keep });
+  expect(await record([{ cost: 1 }], { stream })).toEqual({ stored: [{ price: 1 }], warnings: [] });
+  const { stored } = await record([{ cost: 1, fee: 2 }], { stream });
   expect(stored).toEqual([{ price: 1, fee: 2 }]);
 });
 
 test("a field that the log lists as converted is neither reported nor kept", async () => {
   const Renamed = z.object({ cost: z.number() }).transform(({ cost }) => ({ price: cost }));
   const setup = { stream: { schema: z.union([Old, Renamed]) }, log: { convertedFields: ["cost"] } };
-  const expected = { stored: [{ price: 1 }], problems: [] };
+  const expected = { stored: [{ price: 1 }], warnings: [] };
   expect(await record([{ cost: 1 }], setup)).toEqual(expected);
-  expect(await record([{ cost: 1 }], { ...setup, options: keep })).toEqual(expected);
 });
 
 test('"keep" stores the output of the schemas, with the stripped fields at any depth', async () => {
@@ -155,10 +152,10 @@ test('"keep" stores the output of the schemas, with the stripped fields at any d
     fills: [{ price: 1 }, { price: 2, fee: 3n }],
     best: new Map([["bid", { price: 1, at: new Date(5) }]]),
   };
-  const setup = { stream: { schema }, log: { schema }, options: keep };
+  const setup = { stream: { schema }, log: { schema } };
   expect(await record([{ symbol: "eur", ...nested }], setup)).toEqual({
     stored: [{ side: "buy", symbol: "EUR", ...nested }],
-    problems: [],
+    warnings: [],
   });
 });
 
@@ -167,47 +164,57 @@ test.each<[string, Setup, unknown]>([
   ["the log's schema has another type for it", { log: { schema: New } }, "0.10"],
   ["the event would be too large", {}, "x".repeat(600_000)],
 ])('"keep" stores an item without its field, and says so, if %s', async (_, setup, fee) => {
-  expect(await record([{ price: 1, fee }], { ...setup, options: keep })).toEqual({
+  expect(await record([{ price: 1, fee }], setup)).toEqual({
     stored: [{ price: 1 }],
-    problems: dropped('"fee". They cannot be kept'),
+    warnings: dropped('"fee"'),
   });
 });
 
 test('"keep" gives no field to the wrong item of a list that the schema sorts', async () => {
   const schema = z.array(Old).transform((fills) => fills.toSorted((a, b) => a.price - b.price));
-  const setup = { stream: { schema }, log: { schema }, options: keep };
+  const setup = { stream: { schema }, log: { schema } };
   expect(await record([[{ price: 2, fee: 1 }, { price: 1 }]], setup)).toEqual({
     stored: [[{ price: 1 }, { price: 2 }]],
-    problems: dropped('"[].fee". They cannot be kept'),
+    warnings: dropped('"[].fee"'),
   });
 });
 
 test.each([
-  ["no item that the log stores as it came", {}, 0],
-  ["only the first item that loses a field", { fee: 1 }, 1],
-])("a recorder decodes %s a second time", async (_, fields, again) => {
+  ["no item that the log stores as it came", keep, {}, 0],
+  ["each item whose fields it keeps", keep, { fee: 1 }, 3],
+  ["no item whose fields it drops", drop, { fee: 1 }, 0],
+])("a recorder decodes %s a second time", async (_, options, fields, again) => {
   let decoded = 0;
   const read = (item: unknown) => {
     decoded++;
     return item;
   };
   const items = [1, 2, 3].map((price) => ({ price, ...fields }));
-  await record(items, { stream: { version: 2, previous: { 1: { read } } } });
+  await record(items, { stream: { version: 2, previous: { 1: { read } } }, options });
   expect(decoded).toBe(items.length + again);
 });
 
-test("the problem has only a few names, which are short and printable", async () => {
+test("there is one warning with only a few names, which are short and printable", async () => {
   const item = { price: 1, ["x".repeat(1_000)]: 1, "a\n\u001b[2J": 1, b: 1, c: 1, d: 1 };
-  const { problems } = await record([item]);
-  expect(problems).toEqual(dropped(`: "${"x".repeat(31)}…", "a??[2J", "b" and 2 more. `));
+  const { warnings } = await record([item, item], { log: { schema: Old.strict() } });
+  expect(warnings).toEqual(dropped(`"${"x".repeat(31)}…", "a??[2J", "b" and 2 more`));
 });
 
-test("the problem of a sensitive stream names no field", async () => {
-  const { problems } = await record([{ price: 1, fee: 1 }], { stream: { sensitive: true } });
-  expect(problems).toEqual(dropped("strips. Add them"));
-  expect(JSON.stringify(problems)).not.toContain("fee");
-});
-
-test.each([{ unknownFields: "store" }, { public: "yes" }])("record() rejects %o", (options) =>
-  expect(record([], { options: options as RecordOptions })).rejects.toThrow(TypeError),
-);
+test("record() says what is wrong with its options", () =>
+  inCluster(async (cluster) => {
+    await cluster.dataNode({ founders: 1 });
+    const node = await viewer(cluster);
+    const log = await node.open(defineEventLog("history", { schema: Old }));
+    const Trades = defineStream("trades", { schema: Old });
+    const needs = 'record() needs the option unknownFields: "keep" or "drop"';
+    // @ts-expect-error the options are required
+    expect(() => node.streams.record(Trades, log)).toThrow(needs);
+    // @ts-expect-error `unknownFields` is required
+    expect(() => node.streams.record(Trades, log, { public: true })).toThrow(needs);
+    // @ts-expect-error it has two values
+    expect(() => node.streams.record(Trades, log, { unknownFields: "store" })).toThrow(
+      `${needs}, not "store"`,
+    );
+    // @ts-expect-error `public` is a boolean
+    expect(() => node.streams.record(Trades, log, { ...keep, public: "yes" })).toThrow(TypeError);
+  }));

@@ -30,7 +30,10 @@ async function startFeed(
   const producer = feed.streams.produce(stream, { onlineWhen: { atLeast: 0 }, ...options });
   const open = (node: typeof feed, name = "history") => node.open(defineEventLog(name, { schema }));
   const record = async (node: typeof feed, name?: string) => {
-    const recorder = node.streams.record(Open, await open(node, name), { onGap: () => {} });
+    const recorder = node.streams.record(Open, await open(node, name), {
+      unknownFields: "drop",
+      onGap: () => {},
+    });
     await cluster.sleep(2_000);
     return recorder;
   };

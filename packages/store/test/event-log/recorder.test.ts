@@ -16,7 +16,7 @@ async function startRecorder(cluster: Cluster, options: NumberOptions = {}) {
   const node = await viewer(cluster);
   const gaps: StreamGap["count"][] = [];
   const onGap = ({ count }: StreamGap) => gaps.push(count);
-  node.streams.record(Numbers, await node.open(numbers(options)), { onGap });
+  node.streams.record(Numbers, await node.open(numbers(options)), { unknownFields: "drop", onGap });
   return { node, gaps };
 }
 
@@ -113,7 +113,7 @@ test(
       const [node, source] = [await viewer(cluster), await viewer(cluster)];
       const Pages = defineStream("pages", { schema: z.string() });
       const log = await node.open(defineEventLog("pages", { schema: z.string() }));
-      node.streams.record(Pages, log);
+      node.streams.record(Pages, log, { unknownFields: "drop" });
       const producer = source.streams.produce(Pages, { lag: { policy: "wait", maxItems: 4 } });
       await server.close();
       let sent = 0;

@@ -13,12 +13,16 @@ const Numbers = defineStream("numbers", { schema: z.number() });
 async function startRecorder(
   cluster: Cluster,
   lacks: (value: number) => boolean = () => false,
-  options: RecordOptions = {},
+  options: Partial<RecordOptions> = {},
 ) {
   const node = await viewer(cluster);
   const gaps: StreamGap["count"][] = [];
   const log = await node.open(numbers({ schema: z.number().refine((value) => !lacks(value)) }));
-  node.streams.record(Numbers, log, { onGap: ({ count }) => gaps.push(count), ...options });
+  node.streams.record(Numbers, log, {
+    unknownFields: "drop",
+    onGap: ({ count }) => gaps.push(count),
+    ...options,
+  });
   await cluster.sleep(1_000);
   return { node, gaps };
 }
@@ -96,7 +100,7 @@ test("two recorders on one node fill each other's gaps too", () =>
   withLog({}, async (log, cluster) => {
     const { node } = await startRecorder(cluster, (value) => value === 1 || value === 4);
     const schema = z.number().refine((value) => value !== 2);
-    node.streams.record(Numbers, await node.open(numbers({ schema })));
+    node.streams.record(Numbers, await node.open(numbers({ schema })), { unknownFields: "drop" });
     await (await startRun(cluster)).sendMany(range(1, 6));
     await cluster.sleep(1_000);
     expect(await contentsOf(log)).toEqual(range(0, 6));
@@ -134,7 +138,8 @@ test("a wait ends early when 16 MiB are waiting", { tags: "slow" }, () =>
       await viewer(cluster),
       await viewer(cluster),
     ];
-    for (const one of [paused, node]) one.streams.record(Pages, await one.open(Log));
+    for (const one of [paused, node])
+      one.streams.record(Pages, await one.open(Log), { unknownFields: "drop" });
     const producer = source.streams.produce(Pages, {
       lag: { policy: "drop-oldest", maxBytes: 2 ** 26 },
     });
@@ -190,6 +195,7 @@ test(
       const told = await viewer(cluster);
       const schema = z.number().refine((value) => value !== 1);
       told.streams.record(Numbers, await told.open(defineEventLog("other", { schema })), {
+        unknownFields: "drop",
         onGap: () => {},
       });
       await (await startFeed(cluster)).sendMany([0, 1, 2]);
@@ -226,7 +232,8 @@ test("a run that waits holds up no item that just fills a round", () =>
     const Pages = defineStream("pages", { schema: z.string() });
     const Log = defineEventLog("pages", { schema: z.string().min(1) });
     const [paused, node] = [await viewer(cluster), await viewer(cluster)];
-    for (const one of [paused, node]) one.streams.record(Pages, await one.open(Log));
+    for (const one of [paused, node])
+      one.streams.record(Pages, await one.open(Log), { unknownFields: "drop" });
     const waiting = (await viewer(cluster)).streams.produce(Pages);
     const other = (await viewer(cluster)).streams.produce(Pages);
     await cluster.sleep(1_000);

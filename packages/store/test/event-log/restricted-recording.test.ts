@@ -37,11 +37,11 @@ async function startDataNode(cluster: Cluster, settings = {}, options = {}): Pro
 }
 
 /** Starts a node that records its own producer, which has already sent the item 1. */
-async function startRecorder(cluster: Cluster, options?: RecordOptions, stream = Secrets) {
+async function startRecorder(cluster: Cluster, options?: Partial<RecordOptions>, stream = Secrets) {
   const node = await viewer(cluster, { secretKey: keyOf(recorderKey) });
   const log = numbers().createHandle(node.data.client);
   const producer = node.streams.produce(stream, { recent: {} });
-  const recorder = node.streams.record(stream, log, options);
+  const recorder = node.streams.record(stream, log, { unknownFields: "drop", ...options });
   await producer.send(1);
   const problems = () => node.status.value.problems.map(({ name }) => name);
   return { node, recorder, producer, problems };
@@ -81,7 +81,7 @@ test.each<[string, object]>([
   }),
 );
 
-test.each<[string, object, RecordOptions?, typeof Secrets?]>([
+test.each<[string, object, Partial<RecordOptions>?, typeof Secrets?]>([
   ["only the grants of other logs are common", restricted("read:log:e", "work:log:events2#a")],
   ["every peer may only append", restricted("append:log:*")],
   ["the recorder has public: true", {}, { public: true }],

@@ -24,7 +24,10 @@ async function startRecorder(cluster: Cluster, definition = Log) {
   const node = await viewer(cluster);
   const log = await node.open(definition);
   const gaps: (number | undefined)[] = [];
-  const recorder = node.streams.record(Items, log, { onGap: ({ count }) => gaps.push(count) });
+  const recorder = node.streams.record(Items, log, {
+    unknownFields: "drop",
+    onGap: ({ count }) => gaps.push(count),
+  });
   return { node, log, gaps, recorder };
 }
 

@@ -117,7 +117,8 @@ test.each(["has an initial state", "was running before", "has lost its log"] as 
       const Numbers = defineStream("numbers", { schema: z.number() });
       const [node, source] = [await viewer(cluster), await viewer(cluster)];
       const log = await node.open(numbers());
-      if (situation !== "was running before") node.streams.record(Numbers, log);
+      if (situation !== "was running before")
+        node.streams.record(Numbers, log, { unknownFields: "drop" });
       const producer = source.streams.produce(
         Numbers,
         situation === "has an initial state"
@@ -128,7 +129,8 @@ test.each(["has an initial state", "was running before", "has lost its log"] as 
         producer.trySend(value);
         await cluster.sleep(20);
         if (value !== 50) continue;
-        if (situation === "was running before") node.streams.record(Numbers, log);
+        if (situation === "was running before")
+          node.streams.record(Numbers, log, { unknownFields: "drop" });
         if (situation === "has lost its log") await node.data.drop(log.name);
       }
       await cluster.sleep(500);

@@ -15,22 +15,24 @@ export interface RecordOptions extends Pick<ConsumeOptions, "peers"> {
   readonly onGap?: ((gap: StreamGap) => unknown) | undefined;
   /**
    * What happens to the fields of an item that the schema of the stream or the log strips, such as those of a newer
-   * producer. `"keep"` stores them, and `"drop"` leaves them out. Default: they are left out, and the node has a problem.
+   * producer. There is no default, because one choice can lose data and the other can leak it.
+   *
+   * `"drop"` stores what the schemas return. Choose it if they omit a field on purpose, or if you do not trust the
+   * producers, and deploy the recorder before a feed gets a new field.
+   *
+   * `"keep"` stores the fields as they were sent, at any depth. No schema has checked them, so a later schema must accept
+   * them in that form. An item is still stored without them if the log would reject the event with them or read it
+   * differently, or if they are in a list in which a schema changes values, because the schema may have sorted it. The
+   * first such item is logged as a warning. If a schema changes the length of a list, the fields that it strips inside
+   * that list are neither noticed nor kept.
    *
    * A default, a changed value and a conversion by `previous` strip nothing. A schema that renames a field seems to
-   * strip the old name, so list that name in `convertedFields` of the log. If a schema changes the length of a list,
-   * the fields that it strips inside that list are neither noticed nor kept.
+   * strip the old name, so list that name in `convertedFields` of the log.
    *
-   * `"keep"` stores the fields as they were sent. No schema has checked them, so a later schema must accept them in
-   * that form. An item is still stored without them, and with the problem, if the log would reject the event with
-   * them or read it differently, or if they are in a list in which a schema changes values, because the schema may
-   * have sorted it.
-   *
-   * The search for such fields costs next to nothing if the log stores an item as it was sent. If a schema adds or
-   * changes a value, or the log has another codec, the recorder decodes each item a second time, which can more than
-   * double its work. `"drop"` turns the search off, and suits a field that the schema omits on purpose.
+   * `"keep"` costs next to nothing if the log stores an item as it was sent. If a schema adds or changes a value, or the
+   * log has another codec, the recorder decodes each item a second time, which can more than double its work.
    */
-  readonly unknownFields?: "keep" | "drop" | undefined;
+  readonly unknownFields: "keep" | "drop";
   /**
    * Permits recording a stream with `allow.consume`, or of a zone, into a log that every peer can read. Without it, such
    * a recorder appends nothing, and the node has a problem. Default: false.
@@ -38,6 +40,15 @@ export interface RecordOptions extends Pick<ConsumeOptions, "peers"> {
   readonly public?: boolean | undefined;
   /** Begins the graceful `close()` of the recorder when it aborts. */
   readonly signal?: AbortSignal | undefined;
+}
+
+/** @throws `TypeError` unless the option `unknownFields` of `record()` is valid. */
+export function checkUnknownFields(value: unknown): void {
+  if (value === "keep" || value === "drop") return;
+  const given = typeof value === "string" ? `, not "${value}"` : "";
+  throw new TypeError(
+    `record() needs the option unknownFields: "keep" or "drop"${given}. "keep" stores the fields of an item that the schemas of this node lack, such as those of a newer producer. "drop" leaves them out, such as a secret that a schema omits`,
+  );
 }
 
 /** Records a stream into an event log. Created by {@link Streams.record}. */

@@ -29,7 +29,10 @@ async function record({ client, part }: Place, start: number, end: number): Prom
     partitionBy: ({ n }) => sideOf(n),
   });
   const log = await client.open(defineQuotes(part));
-  await using _recorder = client.streams.record(Quotes, log, { onGap: () => {} });
+  await using _recorder = client.streams.record(Quotes, log, {
+    unknownFields: "drop",
+    onGap: () => {},
+  });
   await using producer = client.streams.produce(Quotes, { recent: { items: end - start } });
   await Promise.all(range(start, end).map((n) => producer.send({ n })));
   await until("the incomplete recording", async () => {

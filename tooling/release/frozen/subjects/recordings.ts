@@ -21,7 +21,7 @@ async function record(place: Place, start: number, end: number): Promise<void> {
   const { client, part } = place;
   const Ticks = defineStream(`${part}.ticks`, { schema: Tick, partitionBy: (one) => one.symbol });
   const log = await open(place);
-  await using _recorder = client.streams.record(Ticks, log);
+  await using _recorder = client.streams.record(Ticks, log, { unknownFields: "drop" });
   await using producer = client.streams.produce(Ticks, { recent: { items: end - start } });
   await Promise.all(range(start, end).map((n) => producer.send(tick(n))));
   await until("the recording", async () => (await log.status()).nextOffset >= end);

@@ -48,6 +48,8 @@ await node.transaction((tx) => tx.open(Prices).set("tea", "3"));
 await node.open(prices);
 
 const log = await node.open(defineEventLog("sales", { schema: z.number() }));
-node.streams.record(defineStream<number>("sales"), log);
+node.streams.record(defineStream<number>("sales"), log, { unknownFields: "drop" });
+// @ts-expect-error a recorder must say what it does with unknown fields
+node.streams.record(defineStream<number>("sales"), log, {});
 // @ts-expect-error the log does not accept all items of the stream
-node.streams.record(defineStream<number | string>("sales"), log);
+node.streams.record(defineStream<number | string>("sales"), log, { unknownFields: "drop" });

@@ -99,7 +99,7 @@ export async function scanAndWriteAhead({ node, signal }: ProgramContext): Promi
 }
 
 export async function startRecorder({ node }: ProgramContext): Promise<void> {
-  node.streams.record(Feed, await node.open(Recorded));
+  node.streams.record(Feed, await node.open(Recorded), { unknownFields: "drop" });
 }
 
 export async function sendAndFollow({ node, signal }: ProgramContext): Promise<void> {

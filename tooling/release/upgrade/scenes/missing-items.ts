@@ -64,7 +64,7 @@ export async function sendItems({ node }: ProgramContext): Promise<number> {
 }
 
 export async function startRecorder({ node }: ProgramContext): Promise<void> {
-  node.streams.record(Feed, await node.open(Recorded), { onGap: () => {} });
+  node.streams.record(Feed, await node.open(Recorded), { unknownFields: "drop", onGap: () => {} });
 }
 
 export async function startWorker({ node }: ProgramContext, group: string): Promise<void> {

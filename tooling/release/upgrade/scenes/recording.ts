@@ -56,7 +56,7 @@ export async function sendItems({ node }: ProgramContext): Promise<number> {
 }
 
 export async function startRecorder({ node }: ProgramContext): Promise<void> {
-  node.streams.record(Feed, await node.open(Recorded));
+  node.streams.record(Feed, await node.open(Recorded), { unknownFields: "drop" });
 }
 
 /** Follows the log until it has so many events. They must be the numbers from 0 on, each with an id of its own. */

@@ -85,10 +85,4 @@ export const eventLogPages: ProblemPages = {
     ],
     see: ["Views and recordings"],
   },
-  "recorder.drops-fields": {
-    text: [
-      "**Data loss:** the events lack fields that a producer has sent. Add them to the recorder's schemas, or set `unknownFields`. The problem ends when the recorder closes.",
-    ],
-    see: ["Views and recordings"],
-  },
 };

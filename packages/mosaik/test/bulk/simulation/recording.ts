@@ -62,6 +62,7 @@ export class Recording {
   async #record({ node, machine }: Process): Promise<void> {
     const { sim } = this.#scene;
     node.streams.record(Feed, await this.#scene.insist(() => node.open(Recorded)), {
+      unknownFields: "drop",
       onGap: ({ count }) => sim.trace(`the recorder of ${machine.name} reports a gap of ${count}`),
     });
   }

@@ -1,32 +1,33 @@
 import { digest, type Logger } from "@mosaik/primitives";
 import { detached } from "@mosaik/primitives/internal";
 import type { StreamDefinition } from "@mosaik/streams";
-import type { RunDelivery } from "@mosaik/streams/internal";
+import type { Recording, RunDelivery } from "@mosaik/streams/internal";
 import { itemLimits } from "../../items/limits.ts";
 import type { EventFormat } from "../event-log/event-format.ts";
 import type { ItemEvent } from "../event-log/operations/record-operations.ts";
 import type { RecorderNames } from "./round-writer.ts";
-import type { StrippedFields } from "./stripped-fields.ts";
+import { StrippedFields } from "./stripped-fields.ts";
 
 /** Turns the items of a stream into the events of a log. */
 export class ItemEvents<Item> {
   readonly #stream: StreamDefinition<Item, never>;
   readonly #format: EventFormat<unknown>;
-  readonly #stripped: StrippedFields<Item>;
+  /** Only a recorder that keeps unknown fields has one. */
+  readonly #stripped: StrippedFields<Item> | undefined;
   readonly #names: RecorderNames;
   readonly #log: Logger;
   #hasRefused = false;
 
   constructor(
-    stream: StreamDefinition<Item, never>,
+    recording: Recording<Item>,
     format: EventFormat<unknown>,
-    stripped: StrippedFields<Item>,
     names: RecorderNames,
     log: Logger,
   ) {
-    this.#stream = stream;
+    this.#stream = recording.consumer.definition;
     this.#format = format;
-    this.#stripped = stripped;
+    if (recording.unknownFields === "keep")
+      this.#stripped = new StrippedFields(recording, format, names, log);
     this.#names = names;
     this.#log = log;
   }
@@ -36,7 +37,7 @@ export class ItemEvents<Item> {
     try {
       const { item } = delivery;
       const event = this.#format.newEvent(item, { key: this.#keyOf(item) });
-      const value = this.#stripped.valueToStore(delivery, event.value);
+      const value = this.#stripped?.valueToStore(delivery, event.value) ?? event.value;
       return value === event.value ? event : { ...event, value };
     } catch (error) {
       const message = "an item cannot be recorded; such items are reported as gaps";

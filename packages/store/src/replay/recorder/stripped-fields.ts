@@ -1,4 +1,4 @@
-import { superjsonCodec } from "@mosaik/primitives";
+import { type Logger, superjsonCodec } from "@mosaik/primitives";
 import {
   attachFields,
   copyValue,
@@ -13,50 +13,39 @@ import {
   type UnknownField,
 } from "@mosaik/primitives/internal";
 import type { Recording, RunDelivery } from "@mosaik/streams/internal";
-import { defineProblem, type ProblemReporter, type ServiceContext } from "@mosaik/transport";
 import { codecBytesLength, wrapsCodecBytes } from "../../engine/encoding/value-format.ts";
 import type { EventFormat } from "../event-log/event-format.ts";
 import type { RecorderNames } from "./round-writer.ts";
 
-export const FieldsDropped = defineProblem<RecorderNames>("recorder.drops-fields", {
-  severity: "warning",
-  title: ({ stream }) => `A recorder drops fields of ${stream}`,
-  remedy: 'add the fields to its schemas, or pass unknownFields: "keep" or "drop" to record()',
-});
-
-/** A producer chooses the names of its fields, so a problem has only this many, with at most this many characters each. */
+/** A producer chooses the names of its fields, so the warning has only this many, with at most this many characters each. */
 const namedFieldsMax = 3;
 const nameLengthMax = 32;
 
 /**
- * Applies the option `unknownFields` of a recorder to the fields that a producer has sent, and that the schema of the
- * stream or the schema of the log strips. A field that a schema adds, or reads as another value, is not among them.
- *
- * The problem `recorder.drops-fields` names up to three fields of the first such item. For a stream that is
- * `sensitive` or in a zone, only the node's log has the names.
+ * Restores the fields that a producer has sent, and that the schema of the stream or the schema of the log strips, for a
+ * recorder with `unknownFields: "keep"`. A field that a schema adds, or reads as another value, is not among them.
  */
-export class StrippedFields<Item> implements Disposable {
-  readonly #log: string;
+export class StrippedFields<Item> {
+  readonly #names: RecorderNames;
   readonly #format: EventFormat<unknown>;
   readonly #recording: Recording<Item>;
-  readonly #problems: ProblemReporter;
+  readonly #log: Logger;
   /** True if stripping is all that can happen to an item of the present version, and shortens its encoding. */
   readonly #onlyStrips: boolean;
   /** True if both schemas only strip, and have the same packed form. A packed item has only the fields of its form. */
   readonly #keepsPackedItemsWhole: boolean;
-  /** The problem lasts as long as the recorder, because the events stay without their fields. */
-  #hasReported = false;
+  #hasWarned = false;
 
   constructor(
-    { diagnostics }: ServiceContext,
-    log: string,
-    format: EventFormat<unknown>,
     recording: Recording<Item>,
+    format: EventFormat<unknown>,
+    names: RecorderNames,
+    log: Logger,
   ) {
     this.#log = log;
     this.#format = format;
     this.#recording = recording;
-    this.#problems = diagnostics.problems();
+    this.#names = names;
     const { codec, schema } = recording.consumer.definition;
     this.#onlyStrips =
       codec === superjsonCodec &&
@@ -77,9 +66,6 @@ export class StrippedFields<Item> implements Disposable {
     delivery: RunDelivery<Item> & { readonly kind: "item" },
     value: Uint8Array,
   ): Uint8Array {
-    const { unknownFields } = this.#recording;
-    if (unknownFields === "drop" || (unknownFields === undefined && this.#hasReported))
-      return value;
     if (this.#keepsPackedItemsWhole && isPacked(delivery.encoded)) return value;
     const { item, version } = delivery;
     const encoded = this.#recording.unpack(delivery.encoded);
@@ -94,7 +80,7 @@ export class StrippedFields<Item> implements Disposable {
     const { schema } = definition;
     const sent =
       schema === undefined ? item : this.#recording.decodeWithoutSchema(encoded, version);
-    const asSent = onlyStrips && unknownFields === "keep" ? this.#encodeAsSent(sent) : undefined;
+    const asSent = onlyStrips ? this.#encodeAsSent(sent) : undefined;
     if (asSent !== undefined) return asSent;
     // Both are compared, because a default of the log may take the place of a field that the stream has stripped.
     const outputs = schema === this.#format.schema ? [item] : [item, this.#format.outputOf(item)];
@@ -102,13 +88,9 @@ export class StrippedFields<Item> implements Disposable {
       .flatMap((read) => this.#differences(sent, read))
       .filter((field) => !field.isReplaced);
     if (stripped.length === 0) return value;
-    const whole = unknownFields === "keep" ? this.#encodeWhole(sent, item) : undefined;
-    if (whole === undefined && !this.#hasReported) this.#report(stripped);
+    const whole = this.#encodeWhole(sent, item);
+    if (whole === undefined && !this.#hasWarned) this.#warn(stripped);
     return whole ?? value;
-  }
-
-  [Symbol.dispose](): void {
-    this.#problems[Symbol.dispose]();
   }
 
   #differences(stored: unknown, read: unknown): UnknownField[] {
@@ -146,7 +128,7 @@ export class StrippedFields<Item> implements Disposable {
     const differences = this.#differences(stored, read);
     if (differences.every((field) => field.isReplaced)) return read;
     if (hasUnmatchedItems(differences)) throw new Error("the items of a list cannot be matched");
-    const [collection, { converted }] = [this.#log, this.#format];
+    const [collection, { converted }] = [this.#names.log, this.#format];
     const carrying = copyValue(read);
     attachFields(carrying, { stored, read, converted }, collection);
     const destination = { collection, converted, replaced: undefined, originOf: () => undefined };
@@ -155,19 +137,11 @@ export class StrippedFields<Item> implements Disposable {
     return restored.value;
   }
 
-  #report(fields: readonly UnknownField[]): void {
-    this.#hasReported = true;
-    const { consumer, unknownFields } = this.#recording;
-    const { name: stream, sensitive } = consumer.definition;
-    const log = this.#log;
-    const names = describeFields(fields);
-    const advice =
-      unknownFields === "keep"
-        ? "They cannot be kept, because the log would reject the event or read it differently, or a schema changes the list that they are in. Add them to both schemas"
-        : 'Add them to the schemas of the stream and the log, or pass unknownFields: "keep" or "drop" to record()';
-    // A path may contain the key of a record, which is content.
-    const message = `items of "${stream}" are recorded in "${log}" without fields that a schema of this node strips${sensitive ? "" : `: ${names}`}. ${advice}`;
-    this.#problems.set(FieldsDropped, { stream, log }, message, { fields: names });
+  #warn(fields: readonly UnknownField[]): void {
+    this.#hasWarned = true;
+    const message =
+      "a recorder cannot keep some fields, because the log would reject the event or read it differently, or a schema changes the list that they are in; such items are stored without them, so add them to the schemas of the stream and the log";
+    this.#log.warn(message, { ...this.#names, fields: describeFields(fields) });
   }
 }
 

@@ -19,7 +19,10 @@ export async function produceAndRecord({ sim }: Stage, process: Process): Promis
   const { node, clock, dice } = process;
   const producer = node.streams.produce(Counts, { recent: { items: dice.pick([3, 1_000]) } });
   const log = await insist(sim, () => node.open(Recorded));
-  node.streams.record(Counts, log, { onGap: () => sim.count("gapsOfRecorders") });
+  node.streams.record(Counts, log, {
+    unknownFields: "drop",
+    onGap: () => sim.count("gapsOfRecorders"),
+  });
   for (let count = 0; sim.isStormy; count++) {
     await producer.send(count);
     await sleep(clock, dice.between(0, 200));

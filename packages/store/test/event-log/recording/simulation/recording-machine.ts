@@ -143,6 +143,7 @@ export class RecordingMachine {
       recorders.push(life);
       sim.trace(`${life.name} joins`);
       const recorder = process.node.streams.record(this.#watchedStream(stream, life), log, {
+        unknownFields: "drop",
         ...(hasPeers && { peers: ({ tags }) => tags.has(firstFeedTag) }),
         onGap: ({ count }) => sim.trace(`${life.name} reports a gap of ${count} items`),
       });

@@ -112,6 +112,7 @@ class RestartsRun implements WorkloadRun {
   async #record({ node, machine }: Process): Promise<void> {
     const log = await insist(this.#sim, () => node.open(History));
     node.streams.record(Counts, log, {
+      unknownFields: "drop",
       onGap: ({ count }) => this.#sim.violation(`${machine.name} reports a gap of ${count}`),
     });
   }
