@@ -83,5 +83,6 @@ export type {
   SignalOutcome,
   SignalWaitOptions,
   Step,
+  StepName,
   StepOptions,
 } from "./workflow/step-api.ts";

@@ -11,7 +11,8 @@ export function describeQueue(queue: string): string {
 export const WorkerStalled = defineProblem<{ queue: string }>("worker.stalled", {
   severity: "warning",
   title: ({ queue }) => `The ${describeQueue(queue)} waits for a handler that makes no progress`,
-  remedy: "find the id in the worker's log; restarting the worker runs the handler again",
+  remedy:
+    "find the id in the worker's log, and look for a limiter around a wait; restarting the worker runs the handler again",
   queue: ({ queue }) => queue,
 });
 

@@ -33,6 +33,7 @@ import { Worker } from "./worker/worker.ts";
 import type { JobHandler, JobWorker, WorkOptions } from "./worker/worker-api.ts";
 import { readWorkOptions, type WorkerInit } from "./worker/worker-init.ts";
 import { checkStepName, encodeSignal, type SignalDefinition } from "./workflow/define-signal.ts";
+import { isListRecord } from "./workflow/list-records.ts";
 import { type RestartPage, restartJob } from "./workflow/operations/restarting.ts";
 import { signalOrAddJob } from "./workflow/operations/signal-or-add.ts";
 import { signalJob } from "./workflow/operations/step-operations.ts";
@@ -42,7 +43,9 @@ import type {
   RestartOptions,
   RestartResult,
   SendSignalOptions,
+  StepName,
 } from "./workflow/step-api.ts";
+import { readStepNames } from "./workflow/step-names.ts";
 import { readTimeline } from "./workflow/timeline.ts";
 
 /** The options of a queue definition that workers apply. */
@@ -96,6 +99,8 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
    * Without that schema, a result that cannot be stored still completes the job, and {@link waitFor}
    * rejects with `UNREADABLE_VALUE`.
    *
+   * A handler with steps, waits or children lists their names in {@link WorkOptions.steps}.
+   *
    * @param handler - Receives the job's value and a {@link JobRun}, and returns the job's result.
    * @throws `TypeError` for an unknown option, and `RangeError` for an option that is out of range.
    * @example
@@ -105,11 +110,19 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
    * });
    * ```
    */
-  work(handler: JobHandler<Value, Returned>, options?: WorkOptions): JobWorker<Value> {
+  work<const Listed extends string = never>(
+    handler: JobHandler<Value, Returned, NoInfer<StepName<Listed>>>,
+    options?: WorkOptions<Listed>,
+  ): JobWorker<Value> {
     const expected = "a function (workInThreads() takes a module)";
     checkType("the handler of work()", expected, handler, typeof handler === "function");
-    checkOptions("work()", options, { ...workOptions, replayEveryStep: "boolean" });
-    return Worker.start<Value>({ ...this.#workerInit(options), handler, threads: undefined });
+    checkOptions("work()", options, { ...workOptions, steps: true, replayEveryStep: "boolean" });
+    return Worker.start<Value>({
+      ...this.#workerInit(options),
+      stepNames: readStepNames(options?.steps),
+      handler,
+      threads: undefined,
+    });
   }
 
   /**
@@ -323,6 +336,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
    * idempotency keys**. With `fromStep`, only that step and the later ones are. The signals that
    * discarded waits had received are kept for the waits that run again, unless the job was undone.
    * Discarded children are started anew. `steps(id, { earlier: true })` lists what was discarded.
+   * Without `fromStep`, the job also takes the list of steps of its next worker, like a new job.
    *
    * A large workflow takes several writes. If the call is interrupted, repeat it.
    *
@@ -352,7 +366,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
         const step: Call<RestartPage | null> = call(this.#queue, restartJob, { ...input, start });
         const page = await this.#client.run(step, { signal: options?.signal, order });
         if (page === null) return false;
-        discarded.push(...page.discarded);
+        discarded.push(...page.discarded.filter(([, name]) => !isListRecord(name)));
         start = page.next;
       }
       return true;

@@ -34,7 +34,7 @@ export type ThreadRun = Pick<
 >;
 
 /** Options of {@link Queue.workInThreads}. */
-export interface ThreadWorkOptions extends Omit<WorkOptions, "replayEveryStep"> {
+export interface ThreadWorkOptions extends Omit<WorkOptions, "steps" | "replayEveryStep"> {
   /**
    * The limit of each thread's JavaScript heap, in bytes, at least 16 MiB. A handler that exceeds it
    * fails its attempt. Buffers and the memory of native addons do not count, and

@@ -180,6 +180,14 @@ export class Run<Value> {
     return this.#settings.timeoutMs !== undefined || this.#workflow?.steps.isInTimedStep === true;
   }
 
+  /** If the handler is a workflow that is outside its steps and waits, the number of outcomes that it has got. */
+  get outsideStepsAfter(): number | undefined {
+    if (this.#init.stepNames === undefined || this.#phase.state !== "running") return undefined;
+    const stepLog = this.#workflow?.stepLog;
+    if (stepLog === undefined) return 0;
+    return stepLog.isOutsideSteps ? stepLog.deliveredCount : undefined;
+  }
+
   get #token(): number {
     return this.#assignment.token;
   }
@@ -464,17 +472,18 @@ export class Run<Value> {
 
   #callHandler(value: Value): unknown {
     const { handler } = this.#init;
-    const handle = (run: JobRun) => callAs({ scope: this.#scope }, () => handler(value, run));
+    const handle = (run: JobRun<string>) =>
+      callAs({ scope: this.#scope }, () => handler(value, run));
     const compensations = this.#workflow?.createCompensations(this.#failsIfInterrupted);
     const jobRun = this.#createJobRun();
     return compensations === undefined ? handle(jobRun) : compensations.run(handle, jobRun);
   }
 
-  #createJobRun(): JobRun {
+  #createJobRun(): JobRun<string> {
     const { client } = this.#init;
     const { signal } = this.#controller;
     const scheduledMs = this.#assignment.settings?.scheduledMs;
-    const jobRun: Omit<JobRun, "idempotencyKey"> = {
+    const jobRun: Omit<JobRun<string>, "idempotencyKey"> = {
       id: this.#id,
       scheduledAt: scheduledMs === undefined ? undefined : new Date(scheduledMs),
       addedAt: new Date(this.#assignment.addedAtMs),
@@ -484,6 +493,7 @@ export class Run<Value> {
       signal,
       progress: (value) => this.#setProgress(value),
       log: (...values) => this.#addLine(values),
+      has: (name) => this.#openWorkflow().stepLog.list.has(name),
       step: (name, run, options) => this.#openWorkflow().steps.step(name, run, options),
       sleep: (name, ms) => this.#openWorkflow().waits.sleep(name, ms),
       waitForSignal: (awaited, options) =>
@@ -516,13 +526,14 @@ export class Run<Value> {
 
   #openWorkflow(): RunWorkflow {
     if (this.#workflow !== undefined) return this.#workflow;
-    const { client, queue, meter, replaysEveryStep } = this.#init;
+    const { client, queue, meter, replaysEveryStep, stepNames } = this.#init;
     const { circuit } = this.#listener;
     const workflow = new RunWorkflow({
       client,
       queue,
       meter,
       replaysEveryStep,
+      stepNames,
       id: this.#id,
       key: this.#key,
       scope: this.#scope,

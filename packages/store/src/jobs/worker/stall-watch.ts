@@ -10,13 +10,23 @@ import { queueLimits } from "../queue/operations/limits.ts";
 import type { BlockingRead } from "../queue/operations/reads/stalls.ts";
 
 /** The jobs that a worker holds, by the tokens of their runs. */
-type HeldJobs = ReadonlyMap<
-  number,
-  { readonly key: Key; readonly run: { readonly hasTimeLimit: boolean } | undefined }
->;
+type HeldJobs = ReadonlyMap<number, { readonly key: Key; readonly run: WatchedRun | undefined }>;
+
+interface WatchedRun {
+  readonly hasTimeLimit: boolean;
+  readonly outsideStepsAfter: number | undefined;
+}
+
+/** Since when the checks have seen a run without progress, and since when with its present `outsideStepsAfter`. */
+interface Quiet {
+  readonly since: number;
+  readonly outsideStepsAfter: number | undefined;
+  readonly inPlaceSince: number;
+}
 
 /**
  * Reports the problem `worker.stalled` while a backlog waits for a handler that shows no progress and has no time limit.
+ * A workflow that is stalled outside its steps is reported without a backlog, because it has no long work to do there.
  * It also logs if the worker gets no jobs although there is a backlog, which the data nodes report to the verdict.
  */
 export class StallWatch {
@@ -28,7 +38,7 @@ export class StallWatch {
   #hanging = 0;
   #stop: (() => void) | undefined;
   /** When a check first saw each run since its last progress. A run that ends between two checks costs nothing. */
-  #quietSince = new Map<number, number>();
+  #quiet = new Map<number, Quiet>();
   /** From when on a worker that still has no job asks whether there is a backlog. */
   #idleCheckAt: number;
   /** How many answers in a row have said that the queue starts nothing. */
@@ -65,7 +75,7 @@ export class StallWatch {
   }
 
   progressed(token: number): void {
-    this.#quietSince.delete(token);
+    this.#quiet.delete(token);
   }
 
   close(): void {
@@ -76,14 +86,20 @@ export class StallWatch {
 
   #check(): void {
     const now = this.#client.context.clock.now();
-    const before = this.#quietSince;
+    const before = this.#quiet;
     const quiet: Key[] = [];
-    this.#quietSince = new Map();
+    let outsideSteps: Key | undefined;
+    this.#quiet = new Map();
     for (const [token, { key, run }] of this.#held) {
       if (run === undefined || run.hasTimeLimit) continue;
-      const since = before.get(token) ?? now;
-      this.#quietSince.set(token, since);
+      const { outsideStepsAfter } = run;
+      const seen = before.get(token);
+      const since = seen?.since ?? now;
+      const isInPlace = seen !== undefined && seen.outsideStepsAfter === outsideStepsAfter;
+      const inPlaceSince = isInPlace ? seen.inPlaceSince : now;
+      this.#quiet.set(token, { since, outsideStepsAfter, inPlaceSince });
       if (now - since >= stallMs) quiet.push(key);
+      if (outsideStepsAfter !== undefined && now - inPlaceSince >= stallMs) outsideSteps ??= key;
     }
     if (this.#held.size > 0) {
       this.#idleCheckAt = now + stallMs;
@@ -93,6 +109,7 @@ export class StallWatch {
       this.#hanging = quiet.length;
       this.#changed();
     }
+    if (outsideSteps !== undefined) return this.#showOutsideSteps(outsideSteps);
     if (quiet.length === 0) this.#show(undefined);
     const isIdleCheckDue = now >= this.#idleCheckAt;
     if (this.#state !== "waiting" || (quiet.length === 0 && !isIdleCheckDue)) return;
@@ -126,6 +143,14 @@ export class StallWatch {
       `"${queue}" has a backlog, but has started nothing for ${stallMs / 60_000} minutes although this worker is idle; ` +
       "check the quotas of the key space and of this node's ticket";
     this.#client.context.log.warn(message, { queue });
+  }
+
+  #showOutsideSteps(job: Key): void {
+    const queue = this.#queue.name;
+    const message =
+      `a workflow of "${queue}" has spent ${stallMs / 60_000} minutes outside its steps and waits; a limiter around a ` +
+      "wait never gets its permit back, so put limiters only around steps, and move slow work into a step";
+    this.#problems.set(WorkerStalled, { queue }, message, { id: decodeJobId(job) });
   }
 
   #show(blocking: Key | undefined): void {

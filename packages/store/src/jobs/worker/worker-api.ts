@@ -2,8 +2,13 @@ import type { WaitOptions } from "../../client/client.ts";
 import type { Transaction, TransactionOptions } from "../../client/transaction/transaction.ts";
 import type { JobSteps } from "../workflow/step-api.ts";
 
-/** One run of a job. It is the second argument of the handler. */
-export interface JobRun extends JobSteps {
+/**
+ * One run of a job. It is the second argument of the handler.
+ *
+ * `Name` has the names of the steps, waits and children that may be used. A helper function states those that it needs,
+ * as in `run: JobRun<"charge" | "refund">`, and accepts the run of any worker that lists them.
+ */
+export interface JobRun<in Name extends string = never> extends JobSteps<Name> {
   /** The id of the job. */
   readonly id: string;
   /**
@@ -119,10 +124,26 @@ export interface JobRun extends JobSteps {
  * An error during a shutdown postpones the job instead, unless the handler has itself closed the node.
  * `PermanentError`, `RetryLaterError` and `timeoutMs` keep their meaning then.
  */
-export type JobHandler<Value, Result> = (value: Value, run: JobRun) => Result | PromiseLike<Result>;
+export type JobHandler<Value, Result, Name extends string = never> = (
+  value: Value,
+  run: JobRun<Name>,
+) => Result | PromiseLike<Result>;
 
 /** Options of {@link Queue.work}. */
-export interface WorkOptions {
+export interface WorkOptions<Listed extends string = string> {
+  /**
+   * The names of the handler's steps, waits and children. A `*` stands for any text, as in `"remind:*"`, and every other
+   * character for itself. The names may have 10,000 characters together. Another name does not compile, and at run time
+   * declines the job. Default: none.
+   *
+   * A job stores the list of the worker that begins its first step, and {@link JobSteps.has} asks that list. A name in
+   * both the job's and the worker's list runs at any moment. A job is declined, and loses nothing, in these cases:
+   *
+   * - It has a record of a name that the worker does not list. So keep a removed step listed until its jobs have ended.
+   * - The handler uses a name that the job's list lacks, and the worker does not list all of the job's names, or the
+   *   handler has yet to reach the job's latest outcome or one of its pending waits.
+   */
+  readonly steps?: readonly Listed[] | undefined;
   /**
    * The maximum number of handlers that this worker runs at the same time, from 1 to 1,000.
    * Default: 1. Only a handler that holds a lock around a step can exceed it: if the step's retry

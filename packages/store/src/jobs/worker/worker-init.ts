@@ -11,6 +11,7 @@ import type { JobSettings } from "../queue/operations/records/job-record.ts";
 import type { StatedRules } from "../queue/operations/records/queue-head.ts";
 import type { QueueSpans } from "../spans.ts";
 import type { ThreadPool } from "../thread/thread-pool.ts";
+import type { StepNames } from "../workflow/step-names.ts";
 import type { JobHandler, WorkOptions } from "./worker-api.ts";
 
 /** How the runs of a worker read their jobs, and encode what they report. */
@@ -30,10 +31,12 @@ export interface RunInit<Value> {
   readonly meter: MeterScope;
   readonly queue: CollectionRef;
   readonly format: RunFormat<Value>;
-  readonly handler: JobHandler<Value, unknown>;
+  readonly handler: JobHandler<Value, unknown, string>;
   /** The settings of the definition. */
   readonly settings: JobSettings;
   readonly replaysEveryStep: boolean;
+  /** Set if the handler is a workflow. */
+  readonly stepNames?: StepNames | undefined;
   /** Set if a leadership owns the worker. */
   readonly owned: OwnedWork | undefined;
 }

@@ -203,6 +203,7 @@ export class Children {
   async #send(start: ChildStart, alongside: CollectionRef): Promise<Key> {
     const { client, queue, stepLog } = this.#init;
     const { clock, random } = client.context;
+    if (stepLog.list.storing !== undefined) await stepLog.list.storing;
     for (let failures = 1; ; failures++) {
       stepLog.throwIfEnded();
       try {

@@ -42,7 +42,7 @@ export class Compensations {
   }
 
   /** @throws `PermanentError` if a compensation has failed for good; the reason if the run ends first. */
-  async run(handle: (run: JobRun) => unknown, run: JobRun): Promise<void> {
+  async run(handle: (run: JobRun<string>) => unknown, run: JobRun<string>): Promise<void> {
     const { clock, stepLog, ending } = this.#init;
     const wanted = new Set<string>();
     for (const [key, record] of stepLog.records()) {

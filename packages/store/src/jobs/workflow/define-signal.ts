@@ -18,11 +18,11 @@ export interface SignalOptions<Value, Input = Value> {
 }
 
 /** A signal that can be sent to a job, as returned by {@link defineSignal}. */
-export interface SignalDefinition<Value, Input = Value> {
+export interface SignalDefinition<Value, Input = Value, Name extends string = string> {
   /** Tells a signal apart from other definitions. */
   readonly kind: "signal";
   /** The name of the signal. It is also the default name of a wait for the signal. */
-  readonly name: string;
+  readonly name: Name;
   /** The schema of the signal's value. */
   readonly schema: SchemaOption<Value, Input>;
 }
@@ -42,10 +42,10 @@ export interface SignalDefinition<Value, Input = Value> {
  * await orders.signal("order-7", Approval, true);
  * ```
  */
-export function defineSignal<Value, Input = Value>(
-  name: string,
+export function defineSignal<Value, Input = Value, Name extends string = string>(
+  name: Name,
   options: SignalOptions<Value, Input>,
-): SignalDefinition<Value, Input> {
+): SignalDefinition<Value, Input, Name> {
   checkDefineArguments("defineSignal", name, options, { schema: true });
   checkStepName("a signal", name);
   const owner = `defineSignal("${name}")`;

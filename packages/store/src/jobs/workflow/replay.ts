@@ -78,8 +78,8 @@ export class Replay {
 
   /** Returns the wanted steps that the handler has reached. @throws the reason if the run ends first. */
   async find(
-    handle: (run: JobRun) => unknown,
-    run: JobRun,
+    handle: (run: JobRun<string>) => unknown,
+    run: JobRun<string>,
   ): Promise<ReadonlyMap<string, FoundStep>> {
     if (this.#init.wanted.size === 0) return this.#found;
     // Change `run` in place. A copy would keep the old token when a suspended run is resumed.
@@ -130,7 +130,7 @@ export class Replay {
       .join("; ");
   }
 
-  #forHandler(run: JobRun): JobSteps {
+  #forHandler(run: JobRun<string>): Omit<JobSteps<string>, "has"> {
     const { children, wanted, stepLog } = this.#init;
     return {
       step: (name, perform, options) => {

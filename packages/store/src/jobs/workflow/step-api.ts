@@ -5,6 +5,11 @@ import type { JobOptions, JobRetry } from "../queue/job.ts";
 import type { SignalDefinition } from "./define-signal.ts";
 import type { StepKind, StepState } from "./operations/step-layout.ts";
 
+/** The names that the entries of {@link WorkOptions.steps} stand for: `"remind:*"` gives `` `remind:${string}` ``. */
+export type StepName<Listed extends string> = Listed extends `${infer Head}*${infer Tail}`
+  ? `${Head}${string}${StepName<Tail>}`
+  : Listed;
+
 /** One attempt of a step. It is passed to the step's function. */
 export interface Step {
   /**
@@ -35,7 +40,7 @@ export interface Step {
    *   await run.step("reserve", (step) =>
    *     step.transaction((tx) => tx.open(Stock).incrementAtCommit(item, -1)),
    *   );
-   * });
+   * }, { steps: ["reserve"] });
    * ```
    */
   transaction<Value>(
@@ -72,7 +77,7 @@ export interface StepOptions<Value = unknown> {
    *   await run.step("charge", ({ idempotencyKey }) => payments.charge(price, { idempotencyKey }), {
    *     compensate: (payment, { idempotencyKey }) => payments.refund(payment.id, { idempotencyKey }),
    *   });
-   * });
+   * }, { steps: ["charge"] });
    * ```
    */
   readonly compensate?: ((result: Value, step: Step) => unknown) | undefined;
@@ -94,14 +99,14 @@ export interface ChildJob<Result = unknown> {
 }
 
 /** Options of {@link JobSteps.waitForSignal}. */
-export interface SignalWaitOptions {
+export interface SignalWaitOptions<Name extends string | undefined = string> {
   /**
    * How long to wait, in milliseconds, counted from when the job first reaches this wait. Default:
    * no limit.
    */
   readonly timeoutMs?: number | undefined;
   /** The name of this wait. Set it to wait for the same signal again. Default: the name of the signal. */
-  readonly name?: string | undefined;
+  readonly name?: Name | undefined;
 }
 
 /** The outcome of a wait for a signal: either the signal's value, or `timedOut: true`. */
@@ -175,12 +180,30 @@ export interface RestartResult {
  * handler runs again from the start, and the steps and waits that have ended return their recorded
  * outcomes. So **every side effect belongs in a step**.
  *
- * Each step and wait needs a name of 1 to 200 characters that is unique within its job. A job may
- * have 25,000 steps and waits, with 16 MiB of results in total. Using a name twice or exceeding a
+ * Each step and wait needs a name of 1 to 200 characters that is unique within its job, and that
+ * {@link WorkOptions.steps} lists. A job may have 25,000 steps and waits, with 16 MiB of results in
+ * total. Its list counts as one of them, and so does each name for which {@link has} is true, or that
+ * its list lacks. Using a name twice or exceeding a
  * limit makes the job a dead letter, and so does a wait inside the function of a step, or under a
  * lock from `node.lock`.
  */
-export interface JobSteps {
+export interface JobSteps<in Name extends string = never> {
+  /**
+   * Tells whether the list of steps with which this job began has a name. The answer never changes, so it lets old jobs
+   * pass a step that a release has added. The worker has to list the name too.
+   *
+   * A true answer is stored before the next step begins, and counts as a record of that name. From then on, only workers
+   * that list the name continue the job.
+   *
+   * @example
+   * ```ts
+   * orders.work(async ({ item }, run) => {
+   *   if (run.has("gift")) await run.step("gift", () => "packed a sample");
+   *   return run.step("ship", () => `shipped ${item}`);
+   * }, { steps: ["gift", "ship"] });
+   * ```
+   */
+  has(name: Name): boolean;
   /**
    * Runs a function and stores its result. Later runs of the job get that result without calling
    * the function. The function runs **at least once**, because its worker may crash before the
@@ -214,11 +237,11 @@ export interface JobSteps {
    *     { retry: { attempts: 3 } },
    *   );
    *   return payment.id;
-   * });
+   * }, { steps: ["charge"] });
    * ```
    */
   step<Value>(
-    name: string,
+    name: Name,
     run: (step: Step) => Value | PromiseLike<Value>,
     options?: StepOptions<NoInfer<Value>>,
   ): Promise<Value>;
@@ -234,10 +257,10 @@ export interface JobSteps {
    * mails.work(async ({ to }, run) => {
    *   await run.sleep("trial", 30 * 86_400_000);
    *   await run.step("remind", () => sendMail(to));
-   * });
+   * }, { steps: ["trial", "remind"] });
    * ```
    */
-  sleep(name: string, ms: number): Promise<void>;
+  sleep(name: Name, ms: number): Promise<void>;
   /**
    * Waits for a signal that {@link Queue.signal} sends to this job. Meanwhile the job is
    * `sleeping`, and occupies no worker. A signal that arrives early is kept, and each signal ends
@@ -260,12 +283,12 @@ export interface JobSteps {
    * orders.work(async (order, run) => {
    *   const approval = await run.waitForSignal(Approval, { timeoutMs: 86_400_000 });
    *   return approval.timedOut || !approval.value ? "declined" : "approved";
-   * });
+   * }, { steps: ["approval"] });
    * ```
    */
-  waitForSignal<Value, Input>(
-    signal: SignalDefinition<Value, Input>,
-    options?: SignalWaitOptions,
+  waitForSignal<Value, Input, Wait extends Name | undefined = undefined>(
+    signal: SignalDefinition<Value, Input, undefined extends Wait ? Name : string>,
+    options?: SignalWaitOptions<Wait>,
   ): Promise<SignalOutcome<Value>>;
   /**
    * Waits for the first of several signals and children. Like {@link waitForSignal}, it must stand
@@ -284,11 +307,11 @@ export interface JobSteps {
    *   const { winner, value } = await run.race("decision", signals, { timeoutMs: 86_400_000 });
    *   if (winner === "timeout") return "expired";
    *   return winner === "cancel" ? `cancelled: ${value}` : "decided";
-   * });
+   * }, { steps: ["decision"] });
    * ```
    */
   race<Members extends RaceMembers>(
-    name: string,
+    name: Name,
     members: Members,
     options?: RaceOptions,
   ): Promise<RaceOutcome<Members>>;
@@ -308,11 +331,11 @@ export interface JobSteps {
    * ```ts
    * orders.work(async ({ item }, run) => {
    *   await run.startChild("label", Labels, item, { priority: 1 });
-   * });
+   * }, { steps: ["label"] });
    * ```
    */
   startChild<Input, Result>(
-    name: string,
+    name: Name,
     queue: CollectionDefinition<{
       add(value: Input): unknown;
       waitFor(id: string): Promise<Result>;
@@ -336,7 +359,7 @@ export interface JobSteps {
    * orders.work(async ({ item }, run) => {
    *   const child = await run.startChild("label", Labels, item);
    *   return run.waitForChild(child);
-   * });
+   * }, { steps: ["label"] });
    * ```
    */
   waitForChild<Result>(child: ChildJob<Result>): Promise<Result>;

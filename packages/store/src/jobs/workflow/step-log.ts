@@ -9,16 +9,19 @@ import {
 import type { KeyspaceClient } from "../../client/client.ts";
 import type { RunScope } from "../../client/run-scope.ts";
 import { workerBackoff } from "../../config.ts";
-import { encodeKey } from "../../engine/encoding/key-format.ts";
+import { decodeKey, encodeKey } from "../../engine/encoding/key-format.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
+import { isListRecord } from "./list-records.ts";
 import type { Ending } from "./operations/compensation.ts";
 import type { StepKind } from "./operations/step-layout.ts";
 import { readSteps, type StepPage } from "./operations/step-operations.ts";
 import type { StepChange, StepLogChange, StepReceipt } from "./operations/step-report.ts";
 import { isWonBy, Outcomes, type SeenRecord } from "./outcomes.ts";
 import { Signals } from "./signals.ts";
+import { StepList } from "./step-list.ts";
+import type { StepNames } from "./step-names.ts";
 import { never } from "./step-promise.ts";
 
 /**
@@ -46,6 +49,8 @@ export interface StepLogInit {
   readonly replayWaitMs: number;
   /** Whether the end of a sleep is left to another run, so that a test finds code that is unsafe to replay. */
   readonly replaysEveryStep: boolean;
+  /** The names that the worker lists. */
+  readonly stepNames: StepNames | undefined;
   /** The token of the run. It changes whenever the run resumes. */
   token(): number;
   /** Sends a change with the worker's next write. It may never be confirmed if the run loses its job. */
@@ -72,6 +77,7 @@ export interface StepLogInit {
  */
 export class StepLog {
   readonly signals: Signals;
+  readonly list: StepList;
   /** The number of outcomes that were delivered to the handler, and the highest sequence among them. */
   deliveredCount = 0;
   deliveredSequence = 0;
@@ -126,6 +132,7 @@ export class StepLog {
     this.#init = init;
     this.#turn = new OncePerTurn(init.client.context.clock, () => this.#advance());
     this.signals = new Signals({ ...init, stepLog: this });
+    this.list = new StepList(this, init.stepNames);
   }
 
   /** The run has seen the outcomes up to this sequence. */
@@ -183,6 +190,11 @@ export class StepLog {
     return this.#end !== undefined;
   }
 
+  /** Whether the run is neither suspended nor at work on a step, so that it depends on the handler's own code. */
+  get isOutsideSteps(): boolean {
+    return this.#busy === 0 && this.#reading === undefined && this.#suspension === undefined;
+  }
+
   /** Whether the handler has asked for an outcome that is known, and will get it. */
   get isDelivering(): boolean {
     return this.#end === undefined && this.#outcomes.next(this.#sequence) !== undefined;
@@ -198,6 +210,7 @@ export class StepLog {
     await this.#readUntilCurrent("all");
     this.throwIfEnded();
     invariant(this.#head !== undefined, "a run that has not ended has read its step log");
+    this.list.checkRecords();
     this.#progressSequence = this.#head.progressSequence;
     const { first, last } = this.#head.retried;
     const failures = [...this.records()].filter(([, record]) => {
@@ -256,14 +269,27 @@ export class StepLog {
         `"${name}" was recorded as a ${recorded.kind}, but this release uses that name for a ${kind}; give it a new name`,
       );
     }
-    if (
-      recorded === undefined &&
-      kind !== "compensation" &&
-      this.#claimed.size >= queueLimits.steps
-    )
-      this.failAsFull();
+    if (kind !== "compensation") {
+      this.list.admit(name, key, kind);
+      const count = this.#claimed.size + this.list.recordCount;
+      if (recorded === undefined && count >= queueLimits.steps) this.failAsFull();
+    }
     this.#claimed.add(key);
     return key;
+  }
+
+  /**
+   * The name of a record that the handler has not reached, and that is pending or no older than the handler's latest
+   * outcome. It may never reach an older record, such as a step inside a step that has ended.
+   */
+  findRecordAhead(): string | undefined {
+    for (const [key, { kind, state, sequence }] of this.records()) {
+      const isDroppedSignal = kind === "signal" && state === "failed";
+      if (this.#claimed.has(key) || isDroppedSignal) continue;
+      // A wait that has taken an early signal shares the sequence of the outcome before it.
+      if (state === "waiting" || sequence >= this.deliveredSequence) return String(decodeKey(key));
+    }
+    return undefined;
   }
 
   /** Lets a name be used again, because the attempt of the step around it has failed. */
@@ -679,6 +705,8 @@ export class StepLog {
       this.#head = head;
       if (head.sequence > sequence) this.#needsRead ??= "news";
       for (const [name, record] of records) {
+        if (after === null) this.list.learn(name, record);
+        if (isListRecord(name)) continue;
         if (after === null || record.sequence > this.#sequence) this.learn(name, record);
       }
       start = head.next;

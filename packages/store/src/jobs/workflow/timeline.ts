@@ -7,6 +7,7 @@ import { decodeJobId, encodeJobId } from "../queue/job-format.ts";
 import { unstoredResultError } from "../queue/unstored-result.ts";
 import { childJob } from "./children.ts";
 import { StepValues } from "./define-signal.ts";
+import { isListRecord } from "./list-records.ts";
 import { decodeChild } from "./operations/family-layout.ts";
 import type { StepRecord } from "./operations/step-layout.ts";
 import { listSteps, type StepPage } from "./operations/step-operations.ts";
@@ -34,7 +35,7 @@ export async function readTimeline(
     ) {
       return readTimeline(client, queue, id, earlier, signal);
     }
-    records.push(...page.records);
+    records.push(...stepsOf(page));
     last = page;
   }
   const results = new StepValues(queue.name, "result of a step");
@@ -76,10 +77,14 @@ export async function sampleTimeline(
   const query = { id: encodeJobId(id), start: "", earlier: false };
   const page = await client.run(call(queue, listSteps, query), { signal });
   if (page === null) return { steps: [], isCut: false };
-  const steps = page.records.map(([name, record]) =>
+  const steps = stepsOf(page).map(([name, record]) =>
     describeStep(timelineName(name, record), record, page.hasEnded),
   );
   return { steps: steps.map(hideStack), isCut: page.next !== undefined };
+}
+
+function stepsOf({ records }: StepPage): StepPage["records"] {
+  return records.filter(([name]) => !isListRecord(name));
 }
 
 /** The name under which a record is listed. A signal that no wait has received has only the name of its definition. */

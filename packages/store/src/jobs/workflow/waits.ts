@@ -71,7 +71,7 @@ export class Waits {
   /** `run.waitForSignal()`. */
   waitForSignal<Value, Input>(
     signal: SignalDefinition<Value, Input>,
-    options: SignalWaitOptions | undefined,
+    options: SignalWaitOptions<string | undefined> | undefined,
   ): Promise<SignalOutcome<Value>> {
     checkSignal("waitForSignal()", signal);
     checkOptions("waitForSignal()", options, signalWaitOptions);

@@ -91,6 +91,8 @@ export const queueLimits = {
   timeoutMs: (2 ** 31 - 1) as number,
   /** The longest name of a step, a wait or a signal, in characters. */
   stepNameLength: 200,
+  /** The most characters of the names in a worker's `steps` together. Every workflow stores that list. */
+  stepListLength: 10_000,
   /** The most steps and waits of one job. Every resume reads and replays all of them. */
   steps: 25_000,
   /** The most bytes that the names, results and errors of a job's steps have together. */

@@ -25,6 +25,7 @@ const youngGenerationMb = 24;
 
 /** The methods of a run that need a node. */
 const refused: Record<Exclude<keyof JobRun, keyof ThreadRun>, true> = {
+  has: true,
   step: true,
   sleep: true,
   waitForSignal: true,

@@ -57,11 +57,13 @@ export class AttemptRunner {
 
   /** Makes one attempt of a step, and stores its outcome. */
   async run(step: OpenStep, key: Key, before: SeenRecord | undefined): Promise<void> {
+    const { list } = this.#init.stepLog;
     step.beginAttempt();
     try {
       const isStartStored = before !== undefined && hasOnlyBegun(before);
       if (step.settings.hasCompensation && !isStartStored)
         await this.#recorder.storeStart(step, key, before);
+      else if (list.storing !== undefined) await list.storing;
       const attempt = new StepAttempt(this.#init.client.context.clock, step, key, before);
       await this.#callInSpan(attempt).then(
         (result) => this.#inOrder(() => this.#recorder.storeResult(attempt, result)),
@@ -179,6 +181,8 @@ export class AttemptRunner {
     };
     let output: Uint8Array | undefined;
     try {
+      // A replay skips this step, so it would not ask again what the step has asked with `run.has()`.
+      if (stepLog.list.storing !== undefined) await stepLog.list.storing;
       throwIfOver();
       const value = await runTransaction(client, callback, options, (value) => {
         // Check again, because the data nodes would accept the commit of a timed-out attempt until its failure is
