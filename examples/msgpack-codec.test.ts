@@ -145,7 +145,7 @@ test("a late consumer gets the recent blocks, with viem's type", { tags: "slow" 
   const cluster = await setUpProducer();
   const consumer = (await cluster.addNode()).streams.consume(Blocks, { start: "first" });
   for (const block of blocks.slice(1)) {
-    const received = await consumer.receive();
+    const received = await consumer.receive({ timeoutMs: 60_000 });
     expectTypeOf(received).exclude<undefined>().toEqualTypeOf<Block>();
     expect(received).toStrictEqual(block);
   }

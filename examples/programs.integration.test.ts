@@ -106,7 +106,7 @@ test("sales: a recorder that was killed fetches the sales that it has missed", a
   recorder.kill();
   await recorder.ended;
   const missed = node.streams.consume(Sales);
-  for (let count = 0; count < 3; count++) await missed.receive();
+  for (let count = 0; count < 3; count++) await missed.receive({ timeoutMs: 60_000 });
 
   // A recording without the missed sales would stay behind the shop for ever.
   start("recorder");

@@ -8,7 +8,8 @@ export const Relayed = defineStream("relayed-blocks", { schema: Block });
 
 export async function relayBlocks(node: Node) {
   const blocks = node.streams.consume(Blocks);
-  for (let block = await blocks.receive(); block; block = await blocks.receive()) {
+  const next = () => blocks.receive({ timeoutMs: Number.POSITIVE_INFINITY });
+  for (let block = await next(); block; block = await next()) {
     const producer = node.streams.produce(Relayed, { recent: { items: 200 } });
     const lost = new AbortController();
     void blocks.when.unsubscribed().then(() => lost.abort());

@@ -46,7 +46,8 @@ const answers: Answers<Calls> = {
       }
     };
     const readAll = async (): Promise<number> => {
-      for (; received < items; received++) await consumer.receive();
+      for (; received < items; received++)
+        await consumer.receive({ timeoutMs: Number.POSITIVE_INFINITY });
       return (1_000 * items) / (performance.now() - beginMs);
     };
     const [perSecond] = await Promise.all([readAll(), keepCalling()]);

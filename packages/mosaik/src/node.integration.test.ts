@@ -19,7 +19,7 @@ test("two nodes that share a name find each other by an invite, and data flows",
   await first.discovery.when.discovered({ tags: ["second"] });
   const words = first.streams.consume(Word);
   await second.streams.produce(Word).send("hello");
-  expect(await words.receive()).toBe("hello");
+  expect(await words.receive({ timeoutMs: 60_000 })).toBe("hello");
   await second.close();
   await first.close();
 });

@@ -23,7 +23,7 @@ test("nodes that move 20 MB leave V8's flags alone, and force no garbage collect
   const producer = second.streams.produce(Texts);
   for (let count = 0; count < 200; count++) {
     await producer.send("x".repeat(100_000));
-    await consumer.receive();
+    await consumer.receive({ timeoutMs: 60_000 });
   }
   await setImmediate();
   expect(forced).toBe(0);

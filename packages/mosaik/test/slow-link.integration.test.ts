@@ -27,7 +27,7 @@ test.concurrent.for([
     const { connections } = proxy;
 
     for (const [number, row] of rows.entries()) {
-      expect(await consumer.receive()).toBe(row);
+      expect(await consumer.receive({ timeoutMs: 60_000 })).toBe(row);
       if (number % 50 !== 10) continue;
       // A call's time is counted in the bytes that overtake it, which a busy machine does not increase.
       const before = proxy.bytes;

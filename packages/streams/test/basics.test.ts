@@ -9,7 +9,7 @@ const Bytes = defineStream<Uint8Array>("bytes", { codec: rawCodec });
 
 async function take<Item>(consumer: Consumer<Item>, count: number): Promise<(Item | undefined)[]> {
   const items: (Item | undefined)[] = [];
-  while (items.length < count) items.push(await consumer.receive());
+  while (items.length < count) items.push(await consumer.receive({ timeoutMs: 60_000 }));
   return items;
 }
 
@@ -53,8 +53,8 @@ describe("a stream", () => {
       const consumers = [n1.streams.consume(One), n1.streams.consume(Two)];
       await cluster.within(3_000, producers[0]?.send("one") ?? Promise.reject());
       await cluster.within(3_000, producers[1]?.send("two") ?? Promise.reject());
-      expect(await consumers[0]?.receive()).toBe("one");
-      expect(await consumers[1]?.receive()).toBe("two");
+      expect(await consumers[0]?.receive({ timeoutMs: 60_000 })).toBe("one");
+      expect(await consumers[1]?.receive({ timeoutMs: 60_000 })).toBe("two");
       await cluster.sleep(1_000);
       expect(consumers.map((consumer) => consumer.totals.items)).toEqual([1, 1]);
     }));
@@ -65,7 +65,7 @@ describe("a stream", () => {
       const producer = n0.streams.produce(Text);
       const consumer = n1.streams.consume(Text);
       await cluster.within(3_000, producer.send("hello"));
-      expect(await consumer.receive()).toBe("hello");
+      expect(await consumer.receive({ timeoutMs: 60_000 })).toBe("hello");
       expect(producer.definition.id).toBe(streamId("text"));
       expect(producer.consumers[0]?.stream).toBe(streamId("text"));
       expect(consumer.producers[0]?.stream).toBe(streamId("text"));
@@ -77,7 +77,8 @@ describe("a stream", () => {
       const producer = n0.streams.produce(Text, { onlineWhen: { atLeast: 3 } });
       const consumers = [1, 2, 3].map(() => n1.streams.consume(Text));
       await cluster.within(3_000, producer.send("to all"));
-      for (const consumer of consumers) expect(await consumer.receive()).toBe("to all");
+      for (const consumer of consumers)
+        expect(await consumer.receive({ timeoutMs: 60_000 })).toBe("to all");
       expect(producer.consumers).toHaveLength(3);
     }));
 
@@ -91,7 +92,7 @@ describe("a stream", () => {
       const consumer = n1.streams.consume(Reading);
       const item = { celsius: 21.5, at: new Date(0) };
       await cluster.within(3_000, producer.send(item));
-      expect(await consumer.receive()).toEqual(item);
+      expect(await consumer.receive({ timeoutMs: 60_000 })).toEqual(item);
       const bad = { celsius: "warm", at: new Date(0) } as unknown as typeof item; // what a user may do
       expect(() => producer.trySend(bad)).toThrow(
         expect.objectContaining({ code: "INVALID_VALUE" }),
@@ -115,10 +116,10 @@ describe("a stream", () => {
         await cluster.within(3_000, producer.send(large));
         await producer.send(Uint8Array.of(1));
         await producer.send(large);
-        expect((await consumer.receive())?.byteLength).toBe(large.byteLength);
-        expect(await consumer.receive()).toEqual(Uint8Array.of(1));
+        expect((await consumer.receive({ timeoutMs: 60_000 }))?.byteLength).toBe(large.byteLength);
+        expect(await consumer.receive({ timeoutMs: 60_000 })).toEqual(Uint8Array.of(1));
         // `toEqual` takes seconds to compare this many bytes.
-        const received = await consumer.receive();
+        const received = await consumer.receive({ timeoutMs: 60_000 });
         expect(received?.byteLength).toBe(large.byteLength);
         expect(received?.every((byte, at) => byte === large[at])).toBe(true);
         const larger = new Uint8Array(4 * 1024 * 1024 + 1);
@@ -141,11 +142,11 @@ describe("the figures of a subscription", () => {
       expect(producer.consumers[0]).toMatchObject({ peer: n1.peer, items: 0, bytes: 0 });
       expect(c1.producers[0]).toMatchObject({ peer: n0.peer, items: 0, bytes: 0 });
       await producer.send(Uint8Array.of(1, 2, 3, 4, 5));
-      await c1.receive();
+      await c1.receive({ timeoutMs: 60_000 });
       const c2 = n2.streams.consume(Bytes);
       await cluster.within(3_000, producer.when.subscribed({ atLeast: 2 }));
       await producer.send(new Uint8Array(6));
-      await Promise.all([c1.receive(), c2.receive()]);
+      await Promise.all([c1.receive({ timeoutMs: 60_000 }), c2.receive({ timeoutMs: 60_000 })]);
       const at = (peer: string) => producer.consumers.find((other) => other.peer === peer);
       expect(at(n1.peer)).toMatchObject({ items: 2, bytes: 11, dropped: 0 });
       expect(at(n2.peer)).toMatchObject({ items: 1, bytes: 6, dropped: 0 });

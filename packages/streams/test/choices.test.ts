@@ -119,7 +119,8 @@ it("a filter selects by bigints, which compare with numbers by value", () =>
     );
     await producer.when.subscribed({ atLeast: 3 });
     for (const amount of [1n, 5n]) await producer.send({ amount });
-    for (const each of [consumer, ...others]) expect(await each.receive()).toEqual({ amount: 5n });
+    for (const each of [consumer, ...others])
+      expect(await each.receive({ timeoutMs: 60_000 })).toEqual({ amount: 5n });
     expect(producer.consumers.map(({ filtered }) => filtered)).toEqual([1, 1, 1]);
   }));
 

@@ -113,7 +113,7 @@ describe("a consumer", () => {
         peers: ({ rttMs }) => rttMs !== undefined && rttMs < 5_000,
       });
       await cluster.within(5_000, producer.send("hello"));
-      expect(await near.receive()).toBe("hello");
+      expect(await near.receive({ timeoutMs: 60_000 })).toBe("hello");
     }));
 
   it("never subscribes to a producer with a round-trip time above its limit", () =>
@@ -279,7 +279,7 @@ describe("a producer", () => {
       const producer = n0.streams.produce(Text, { allow });
       const consumer = n1.streams.consume(Text);
       await cluster.within(3_000, producer.send("hello"));
-      expect(await consumer.receive()).toBe("hello");
+      expect(await consumer.receive({ timeoutMs: 60_000 })).toBe("hello");
     }));
 
   it("refuses consumers with a round-trip time above its limit", () =>
@@ -317,7 +317,7 @@ describe("a producer", () => {
       await cluster.sleep(200);
       const fresh = n0.streams.produce(defineStream<string>("text", { version: 2 }));
       await cluster.within(3_000, fresh.send("hello"));
-      expect(await consumer.receive()).toBe("hello");
+      expect(await consumer.receive({ timeoutMs: 60_000 })).toBe("hello");
     }));
 
   it.each([
@@ -330,7 +330,8 @@ describe("a producer", () => {
       const n1 = await cluster.nodeWith({ log: atConsumer.log });
       const producer = n0.streams.produce(Text);
       const consumer = n1.streams.consume(defineStream<unknown>("text", other));
-      for (const pending of [consumer.receive(), producer.send("hello")]) pending.catch(() => {}); // at the end
+      for (const pending of [consumer.receive({ timeoutMs: 60_000 }), producer.send("hello")])
+        pending.catch(() => {}); // at the end
       await cluster.sleep(5_000);
       expect(atProducer.lines).toMatchObject(both ? [{ facts: { consumer: n1.peer } }] : []);
       expect(atConsumer.lines).toMatchObject([{ facts: { producer: n0.peer } }]);
@@ -346,7 +347,7 @@ describe("a producer", () => {
       await old.close();
       const fresh = n0.streams.produce(defineStream<string>("text", { version: 2 }));
       await cluster.within(95_000, fresh.send("hello"));
-      expect(await consumer.receive()).toBe("hello");
+      expect(await consumer.receive({ timeoutMs: 60_000 })).toBe("hello");
     }));
 
   it("exists once per stream and node: the error for a second one contains the first", () =>

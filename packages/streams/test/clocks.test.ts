@@ -23,7 +23,7 @@ test.each([-3_600_000, -60_000, 60_000, 3_600_000])(
       for (const [producer, consumer] of pairs) {
         await cluster.until(() => producer?.online === true, 3_000);
         await producer?.send("now");
-        expect(await consumer?.receive()).toBe("now");
+        expect(await consumer?.receive({ timeoutMs: 60_000 })).toBe("now");
       }
     }),
 );

@@ -56,7 +56,7 @@ describe("the members of a consumer group", () => {
       await cluster.until(() => sorted(members).length >= 300, 20_000);
       expect(sorted(members)).toEqual(numbers(300));
       for (const { items } of members) expect(items.length).toBeGreaterThan(80);
-      expect(await other.receive()).toBe(0);
+      expect(await other.receive({ timeoutMs: 60_000 })).toBe(0);
       await cluster.until(() => other.totals.items === 300);
     }),
   );

@@ -155,8 +155,8 @@ test("a diagnostics client with write access can publish items that match the sc
     for (const item of [{ json: '{"pin":"x"}' }, { json: "{" }, { encoded: new Uint8Array(4) }]) {
       await expect(publish(item)).rejects.toMatchObject(failed);
     }
-    expect(await consumer.receive()).toEqual({ pin: 2 });
-    expect(await consumer.receive()).toEqual({ pin: 3 });
+    expect(await consumer.receive({ timeoutMs: 60_000 })).toEqual({ pin: 2 });
+    expect(await consumer.receive({ timeoutMs: 60_000 })).toEqual({ pin: 3 });
   });
 });
 
@@ -319,7 +319,7 @@ test("the age of the oldest unread item includes its time at the producer and in
       (await own.read(MetricsSection))[streamsMetrics.waitingAge.name]?.numbers["text"],
     ];
     const read = async (items: number) => {
-      for (let left = items; left > 0; left--) await consumer.receive();
+      for (let left = items; left > 0; left--) await consumer.receive({ timeoutMs: 60_000 });
       await pair.world.sleep(50);
     };
 

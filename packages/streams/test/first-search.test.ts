@@ -17,7 +17,7 @@ describe("a producer on a node without seeds", () => {
         const producer = sender.streams.produce(Numbers, isOwn ? {} : { recent: { items: 10 } });
         await producer.send(1);
         await producer.close();
-        expect(await cluster.within(3_000, consumer.receive())).toBe(1);
+        expect(await cluster.within(3_000, consumer.receive({ timeoutMs: 60_000 }))).toBe(1);
       }),
   );
 
@@ -26,6 +26,6 @@ describe("a producer on a node without seeds", () => {
       const lone = await cluster.nodeWith({ ...byMdns, discoversAfterMs: 60_000 });
       const consumer = lone.streams.consume(Numbers);
       await cluster.within(400, lone.streams.produce(Numbers).send(1));
-      expect(await consumer.receive()).toBe(1);
+      expect(await consumer.receive({ timeoutMs: 60_000 })).toBe(1);
     }));
 });

@@ -162,7 +162,7 @@ describe("consumers that ask for a state together", () => {
       const filters = [undefined, { n: 1 }, undefined, { n: 2 }, { n: 1 }, undefined];
       const { calls, consumers } = await ask(cluster, () => [{ n: 1 }, { n: 2 }], filters);
       expect(consumers.map(({ totals }) => totals.items)).toEqual([2, 1, 2, 1, 1, 2]);
-      expect(await consumers[3]?.receive()).toEqual({ n: 2 });
+      expect(await consumers[3]?.receive({ timeoutMs: 60_000 })).toEqual({ n: 2 });
       expect(calls.count).toBe(3);
     }));
 
@@ -182,7 +182,9 @@ describe("consumers that ask for a state together", () => {
       let n = 0;
       const { streams } = await ask(cluster, () => [{ n: n++ }], [undefined, undefined]);
       expect(
-        await streams.consume(Ticks, { start: "initial-state", merge: true }).receive(),
+        await streams
+          .consume(Ticks, { start: "initial-state", merge: true })
+          .receive({ timeoutMs: 60_000 }),
       ).toEqual({ n: 1 });
     }));
 

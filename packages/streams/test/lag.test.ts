@@ -236,7 +236,9 @@ describe("a consumer that does not read", () => {
         for (let number = 0; number < 500; number++) await producer.send(numbered(number));
       })();
       for (let number = 0; number < 500; number++) {
-        expect(numberOf((await consumer.receive()) ?? new Uint8Array(4))).toBe(number);
+        expect(numberOf((await consumer.receive({ timeoutMs: 60_000 })) ?? new Uint8Array(4))).toBe(
+          number,
+        );
         await cluster.sleep(20);
       }
       await sending;
@@ -553,7 +555,7 @@ describe("a consumer whose node closes", () => {
         const consumer = n1.streams.consume(Bytes, { tuning: { windowBytes } });
         await cluster.within(3_000, producer.when.online());
         await flood(cluster, producer, sent);
-        for (let count = 0; count < read; count++) await consumer.receive();
+        for (let count = 0; count < read; count++) await consumer.receive({ timeoutMs: 60_000 });
         await cluster.sleep(1_000);
         await flood(cluster, producer, inFlight);
         await n1.close();

@@ -2,7 +2,12 @@ import { rawCodec } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { warnings } from "../../discovery/test/cluster.ts";
-import { type Delivery, defineStream, streams as streamsService } from "../src/index.ts";
+import {
+  type Consumer,
+  type Delivery,
+  defineStream,
+  streams as streamsService,
+} from "../src/index.ts";
 import { inCluster } from "./cluster.ts";
 
 const Text = defineStream<string>("text");
@@ -23,7 +28,8 @@ describe("a program that sends and exits", () => {
       for (let number = 0; number < 5; number++) await producer.send(`item ${number}`);
       await n0.close();
       const items: (string | undefined)[] = [];
-      for (let number = 0; number < 5; number++) items.push(await consumer.receive());
+      for (let number = 0; number < 5; number++)
+        items.push(await consumer.receive({ timeoutMs: 60_000 }));
       expect(items).toEqual(["item 0", "item 1", "item 2", "item 3", "item 4"]);
     }));
 
@@ -65,7 +71,7 @@ describe("a program that sends and exits", () => {
       expect(flushed).toBe(false);
       stop.abort(new Error("enough"));
       await expect(aborted).rejects.toThrow("enough");
-      for (let number = 0; number < 100; number++) await consumer.receive();
+      for (let number = 0; number < 100; number++) await consumer.receive({ timeoutMs: 60_000 });
       await cluster.within(3_000, flush);
     }));
 });
@@ -150,14 +156,18 @@ describe("a consumer that is closed", () => {
       await consumer.close();
       expect(await collect(consumer)).toEqual(["a", "b", "c"]);
       expect(await collect(consumer.batches())).toEqual([]);
-      expect(await consumer.receive()).toBeUndefined();
+      expect(await consumer.receive({ timeoutMs: 60_000 })).toBeUndefined();
     }));
 
   it("ends pending reads", () =>
     inCluster(async (cluster) => {
       const n0 = await cluster.node();
       const consumer = n0.streams.consume(Text);
-      const waiting = [consumer.receive(), collect(consumer), collect(consumer.deliveries())];
+      const waiting = [
+        consumer.receive({ timeoutMs: 60_000 }),
+        collect(consumer),
+        collect(consumer.deliveries()),
+      ];
       await consumer.close();
       expect(await Promise.all(waiting)).toEqual([undefined, [], []]);
     }));
@@ -202,12 +212,12 @@ describe("a consumer that is closed", () => {
   it("is closed at the end of its scope", () =>
     inCluster(async (cluster) => {
       const n0 = await cluster.node();
-      let outside: { receive(): Promise<string | undefined> };
+      let outside: Consumer<string>;
       {
         await using consumer = n0.streams.consume(Text);
         outside = consumer;
       }
-      expect(await outside.receive()).toBeUndefined();
+      expect(await outside.receive({ timeoutMs: 60_000 })).toBeUndefined();
     }));
 });
 
@@ -301,7 +311,9 @@ describe("a subscription that was lost", () => {
         const node = await cluster.nodeWith({ secretKey });
         const producer = node.streams.produce(Text);
         await cluster.within(3_000, producer.send(`round ${round}`));
-        expect(await cluster.within(3_000, consumer.receive())).toBe(`round ${round}`);
+        expect(await cluster.within(3_000, consumer.receive({ timeoutMs: 60_000 }))).toBe(
+          `round ${round}`,
+        );
         expect([producer.consumers.length, consumer.producers.length]).toEqual([1, 1]);
         cluster.kill(node);
         await cluster.within(10_000, consumer.when.unsubscribed());
@@ -335,7 +347,7 @@ describe("an item that does not match the consumer's schema", () => {
       expect(consumer.totals).toMatchObject({ items: 3, gaps: 1 });
       expect(consumer.refusals).toEqual(new Map());
       // The credit of the item was returned: any number of them does not stop the stream.
-      const last = consumer.receive();
+      const last = consumer.receive({ timeoutMs: 60_000 });
       for (let n = 0; n < 10_000; n++) if (producer.trySend(n) !== "sent") await producer.send(n);
       await producer.send("last");
       expect(await cluster.within(10_000, last)).toBe("last");
@@ -368,11 +380,19 @@ describe("two versions of a stream", () => {
       const oldConsumer = n2.streams.consume(Old);
       const newConsumer = n3.streams.consume(New);
       await cluster.within(3_000, upgraded.send({ id: 1, customer: "Bob", city: "Ulm" }));
-      expect(await oldConsumer.receive()).toEqual({ id: 1, name: "Bob" });
-      expect(await newConsumer.receive()).toEqual({ id: 1, customer: "Bob", city: "Ulm" });
+      expect(await oldConsumer.receive({ timeoutMs: 60_000 })).toEqual({ id: 1, name: "Bob" });
+      expect(await newConsumer.receive({ timeoutMs: 60_000 })).toEqual({
+        id: 1,
+        customer: "Bob",
+        city: "Ulm",
+      });
       await cluster.within(3_000, old.send({ id: 2, name: "Eve" }));
-      expect(await oldConsumer.receive()).toEqual({ id: 2, name: "Eve" });
-      expect(await newConsumer.receive()).toEqual({ id: 2, customer: "Eve", city: "unknown" });
+      expect(await oldConsumer.receive({ timeoutMs: 60_000 })).toEqual({ id: 2, name: "Eve" });
+      expect(await newConsumer.receive({ timeoutMs: 60_000 })).toEqual({
+        id: 2,
+        customer: "Eve",
+        city: "unknown",
+      });
     }));
 
   it("have a gap where the function fails or makes too much, and the producer logs why", () =>
@@ -391,7 +411,10 @@ describe("two versions of a stream", () => {
       const consumer = (await cluster.node()).streams.consume(Old);
       const order = { customer: "Bob", city: "Ulm" };
       for (const id of [1, 2, 3]) await cluster.within(3_000, producer.send({ id, ...order }));
-      expect(await cluster.within(3_000, consumer.receive())).toEqual({ id: 3, name: "Bob" });
+      expect(await cluster.within(3_000, consumer.receive({ timeoutMs: 60_000 }))).toEqual({
+        id: 3,
+        name: "Bob",
+      });
       expect(consumer.totals).toMatchObject({ items: 3, gaps: 2 });
       expect(lines).toMatchObject([{ facts: { version: 1, error: new Error("no name") } }]);
     }));

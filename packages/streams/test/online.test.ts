@@ -155,7 +155,10 @@ describe("conditions on a producer's consumers", () => {
       await expect(aborted).rejects.toThrow("gave up");
       const consumer = n1.streams.consume(Text);
       await cluster.within(3_000, Promise.all([first, second]));
-      expect([await consumer.receive(), await consumer.receive()]).toEqual(["first", "second"]);
+      expect([
+        await consumer.receive({ timeoutMs: 60_000 }),
+        await consumer.receive({ timeoutMs: 60_000 }),
+      ]).toEqual(["first", "second"]);
       expect([producer.consumers.length, consumer.producers.length]).toEqual([1, 1]);
       await consumer.close();
       await cluster.within(3_000, producer.when.offline());

@@ -83,7 +83,7 @@ it("a consumer that skips items is reported until five minutes after the last, o
     const consumer = node.streams.consume(defineStream("quotes", { schema: v.literal(1) }));
     const skipOne = async (): Promise<void> => {
       for (const item of [0, 1]) await producer.send(item);
-      await consumer.receive();
+      await consumer.receive({ timeoutMs: 60_000 });
     };
     await skipOne();
     await cluster.sleep(10_000);

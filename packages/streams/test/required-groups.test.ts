@@ -98,7 +98,7 @@ describe("a required group", () => {
       const consumer = (await cluster.node()).streams.consume(Entries);
       const { producer } = await rig(cluster);
       await sendAll(producer, 3);
-      expect(await consumer.receive()).toBe(0);
+      expect(await consumer.receive({ timeoutMs: 60_000 })).toBe(0);
     }));
 
   it("leaves an explicit `onlineWhen` in force", () =>

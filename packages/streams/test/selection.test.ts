@@ -97,10 +97,10 @@ describe("a filter", () => {
       const consumer = n1.streams.consume(Next, { filter: { pair: "GBPUSD" } });
       await cluster.within(3_000, producer.when.subscribed());
       for (let number = 0; number < 8; number++) await producer.send(quote(number));
-      expect([await consumer.receive(), await consumer.receive()]).toEqual([
-        { pair: "GBPUSD" },
-        { pair: "GBPUSD" },
-      ]);
+      expect([
+        await consumer.receive({ timeoutMs: 60_000 }),
+        await consumer.receive({ timeoutMs: 60_000 }),
+      ]).toEqual([{ pair: "GBPUSD" }, { pair: "GBPUSD" }]);
       await cluster.until(() => consumer.totals.items === 8);
       expect([consumer.tryReceive(), consumer.totals.filtered]).toEqual([undefined, 6]);
     }));
@@ -142,7 +142,7 @@ describe("a consumer that chooses", () => {
         await producer.send(quote(number));
         await cluster.sleep(1);
       }
-      const first = await consumer.receive(); // arrived before the consumer was slow
+      const first = await consumer.receive({ timeoutMs: 60_000 }); // arrived before the consumer was slow
       const prices = readPrices(cluster, consumer);
       await cluster.until(() => prices.includes(99));
       expect(first).toEqual(quote(0));
@@ -206,13 +206,19 @@ it("a filter gets the right items after the only other filter has ended in the m
     const second = node.streams.consume(Quotes, { filter: { symbol: "EURUSD" } });
     await producer.when.subscribed({ atLeast: 2 });
     send(3, 4, 5, 6, 7, 8, 9);
-    expect([await second.receive(), await second.receive()]).toEqual([quote(4), quote(8)]);
+    expect([
+      await second.receive({ timeoutMs: 60_000 }),
+      await second.receive({ timeoutMs: 60_000 }),
+    ]).toEqual([quote(4), quote(8)]);
   }));
 
 it("two pending reads of a consumer of the newest items both get an item", () =>
   inCluster(async (cluster) => {
     const { producer, consumer } = await pair(cluster, { lag: "latest" });
-    const [first, second] = [consumer.receive(), consumer.receive()];
+    const [first, second] = [
+      consumer.receive({ timeoutMs: 60_000 }),
+      consumer.receive({ timeoutMs: 60_000 }),
+    ];
     await producer.send(quote(0));
     expect(await first).toEqual(quote(0));
     await producer.send(quote(1));

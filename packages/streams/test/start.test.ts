@@ -147,8 +147,8 @@ describe("the items that a node produces itself", () => {
       await cluster.sleep(100);
       expect([odd.tryReceive(), odd.tryReceive()]).toEqual([{ n: 1 }, { n: 3 }]);
       expect(odd.totals).toMatchObject({ items: 2, filtered: 2, gaps: 0 });
-      let last = await latest.receive();
-      while (last?.n !== 3) last = await latest.receive();
+      let last = await latest.receive({ timeoutMs: 60_000 });
+      while (last?.n !== 3) last = await latest.receive({ timeoutMs: 60_000 });
       expect(latest.totals.items + latest.totals.gaps).toBe(4);
     }));
 

@@ -20,9 +20,12 @@ it("an item arrives with its trace context, also through a filter and at a node 
     await producer.send({ id: 1 });
     await tracer.within("request", () => producer.send({ id: 2 }));
     for (const consumer of [all, untraced]) {
-      expect([await consumer.receive(), await consumer.receive()]).toEqual([{ id: 1 }, { id: 2 }]);
+      expect([
+        await consumer.receive({ timeoutMs: 60_000 }),
+        await consumer.receive({ timeoutMs: 60_000 }),
+      ]).toEqual([{ id: 1 }, { id: 2 }]);
     }
-    expect(await some.receive()).toEqual({ id: 2 });
+    expect(await some.receive({ timeoutMs: 60_000 })).toEqual({ id: 2 });
     const received = "request > send orders > receive orders";
     expect(tracer.ended).toEqual(["request > send orders", received, received]);
   }));
@@ -63,5 +66,5 @@ it("consumers of another version get items without trace contexts", () =>
     await tracer.within("request", () => producer.send({ number: 7 }));
     await producer.flush();
     expect(handled).toEqual([{ id: 7 }]);
-    expect(await earlier.receive()).toEqual({ id: 7 });
+    expect(await earlier.receive({ timeoutMs: 60_000 })).toEqual({ id: 7 });
   }));

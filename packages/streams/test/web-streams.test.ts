@@ -23,12 +23,13 @@ it("streams of the web platform read, transform and write items", () =>
     const piped = numbers.consumer.readable().pipeThrough(toText).pipeTo(texts.producer.writable());
     for (let number = 0; number < 3; number++) await numbers.producer.send(number);
     const received = [];
-    for (let count = 0; count < 3; count++) received.push(await texts.consumer.receive());
+    for (let count = 0; count < 3; count++)
+      received.push(await texts.consumer.receive({ timeoutMs: 60_000 }));
     expect(received).toEqual(["number 0", "number 1", "number 2"]);
     await numbers.consumer.close();
     await piped;
     await texts.producer.send("it is still open");
-    expect(await texts.consumer.receive()).toBe("it is still open");
+    expect(await texts.consumer.receive({ timeoutMs: 60_000 })).toBe("it is still open");
   }));
 
 it("a canceled stream closes its consumer", () =>
@@ -38,6 +39,6 @@ it("a canceled stream closes its consumer", () =>
     const pending = reader.read();
     await reader.cancel();
     expect(await pending).toEqual({ done: true, value: undefined });
-    expect(await numbers.consumer.receive()).toBeUndefined();
+    expect(await numbers.consumer.receive({ timeoutMs: 60_000 })).toBeUndefined();
     await cluster.within(1_000, numbers.producer.when.subscribed().inverse());
   }));

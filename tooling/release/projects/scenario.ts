@@ -68,7 +68,7 @@ export async function runScenario(): Promise<string> {
 
     const words = byWebSocket.streams.consume(Words);
     await server.streams.produce(Words).send({ word: "hello" });
-    const item = await words.receive();
+    const item = await words.receive({ timeoutMs: 60_000 });
 
     const stock = await byWebSocket.open(Stock);
     await server.transaction((tx) => tx.open(Stock).set("nails", 7));

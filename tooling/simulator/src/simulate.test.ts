@@ -31,7 +31,7 @@ test("one different byte on the network changes the hash, although the events ar
             await Promise.all([from.start(), to.start()]);
             const consumer = to.process?.node.streams.consume(Words);
             await from.process?.node.streams.produce(Words).send(word);
-            expect(await consumer?.receive()).toBe(word);
+            expect(await consumer?.receive({ timeoutMs: 60_000 })).toBe(word);
           },
           settle: async () => {},
           check: () => [],

@@ -24,14 +24,17 @@ test("data in flight is held during a cut and arrives in order if the cut heals 
   const there = far.streams.consume(Count);
   await out.when.subscribed({ atLeast: 2 });
   await out.send(0);
-  expect([await here.receive(), await there.receive()]).toEqual([0, 0]);
+  expect([
+    await here.receive({ timeoutMs: 60_000 }),
+    await there.receive({ timeoutMs: 60_000 }),
+  ]).toEqual([0, 0]);
 
   partition.cut();
   for (const count of [1, 2, 3]) await out.send(count);
-  for (const count of [1, 2, 3]) expect(await here.receive()).toBe(count);
+  for (const count of [1, 2, 3]) expect(await here.receive({ timeoutMs: 60_000 })).toBe(count);
   expect(there.tryReceive()).toBeUndefined();
   partition.heal();
-  for (const count of [1, 2, 3]) expect(await there.receive()).toBe(count);
+  for (const count of [1, 2, 3]) expect(await there.receive({ timeoutMs: 60_000 })).toBe(count);
   expect(there.totals).toMatchObject({ items: 4, gaps: 0 });
   for (const network of [far, near, producer]) await network.close();
 });

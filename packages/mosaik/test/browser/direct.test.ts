@@ -20,7 +20,7 @@ it("a page joins by webrtc-direct, without a server of web sockets, and reads a 
   await using page = await createNode({ network: "direct", seeds: [invite], webrtc: webrtc() });
   await page.discovery.when.discovered();
   const ticks = page.streams.consume(Ticks);
-  for (let n = 0; n < 2_000; n++) expect(await ticks.receive()).toEqual({ n });
+  for (let n = 0; n < 2_000; n++) expect(await ticks.receive({ timeoutMs: 60_000 })).toEqual({ n });
   await using inspection = await page.diagnostics.inspect(page.peer);
   const connections = Object.values(await inspection.read(ConnectionsSection));
   expect(connections).toMatchObject([

@@ -94,7 +94,7 @@ describe("two pages", () => {
     let next = 0;
     const read = async (count: number) => {
       for (const end = next + count; next < end; next++) {
-        expect((await blocks.receive())?.[0]).toBe(next % 256);
+        expect((await blocks.receive({ timeoutMs: 60_000 }))?.[0]).toBe(next % 256);
       }
     };
     await call("produceOn");

@@ -489,7 +489,7 @@ test("an aborted producer still sends what is queued, and frees its name", async
   expect(producer.trySend(1)).toBe("sent");
   abort();
   expect(producer.trySend(2)).toBe("closed");
-  expect(await consumer.receive()).toBe(1);
+  expect(await consumer.receive({ timeoutMs: 60_000 })).toBe(1);
   expect(node.streams.produce(Stream, { signal }).trySend(3)).toBe("closed");
 });
 

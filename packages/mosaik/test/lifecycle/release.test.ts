@@ -49,7 +49,7 @@ async function use(name: string, server: Node, client: Node) {
   const [message, entries, item, output] = await Promise.all([
     subscription[Symbol.asyncIterator]().next(),
     client.presence.list(Online, "a"),
-    consumer.receive(),
+    consumer.receive({ timeoutMs: 60_000 }),
     client.functions.call(Echo, 1),
     server.topics.publish(Topic, "a", 1),
     producer.send(1),

@@ -71,10 +71,10 @@ test("on a shared node, items that were packed before a reload reach a consumer 
     await node.streams.produce(Before, { recent: {} }).sendMany([{ id: 1 }, { id: 2 }]);
     await node.streams.produce(After, { recent: {} }).send({ id: 3, note: "new" });
     const late = node.streams.consume(After, { start: "first", filter: { id: { $gte: 2 } } });
-    expect([await late.receive(), await late.receive()]).toEqual([
-      { id: 2 },
-      { id: 3, note: "new" },
-    ]);
+    expect([
+      await late.receive({ timeoutMs: 60_000 }),
+      await late.receive({ timeoutMs: 60_000 }),
+    ]).toEqual([{ id: 2 }, { id: 3, note: "new" }]);
   };
   await cluster.world.settle(story());
 });
@@ -101,7 +101,7 @@ const application = (edition: number): string => `
   }));
   export async function use() {
     const late = node.streams.consume(Orders, { start: "initial-state", merge: true });
-    if ((await late.receive()) !== ${edition}) throw new Error("the state is from another edition");
+    if ((await late.receive({ timeoutMs: 60_000 })) !== ${edition}) throw new Error("the state is from another edition");
     await late.close();
     await Promise.all([elected.promise, worker.when.subscribed()]);
     for (let count = 0; count < 4; count++) {

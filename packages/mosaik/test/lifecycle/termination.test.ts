@@ -96,7 +96,7 @@ const waits: Calls = {
   },
   "receive()": async ({ node }) => {
     const consumer = node.streams.consume(Orders);
-    return () => consumer.receive();
+    return () => consumer.receive({ timeoutMs: Number.POSITIVE_INFINITY });
   },
   "a subscription to its own function": async ({ cluster, node }) => {
     node.functions.serve(Ticks, async function* () {
@@ -286,7 +286,7 @@ test("a terminating node is not ready, and runs its hooks once although its prog
   let runs = 0;
   node.beforeClose(() => cluster.world.sleep(100 * ++runs));
   const ready = () => healthHandler(node).fetch(new Request("http://localhost/readyz"));
-  const receiving = node.streams.consume(Orders).receive();
+  const receiving = node.streams.consume(Orders).receive({ timeoutMs: 60_000 });
   expect((await ready())?.status).toBe(200);
   const terminating = terminate(node);
   expect((await ready())?.status).toBe(503);
@@ -317,7 +317,7 @@ test("a producer keeps nothing for the consumers of a terminated node, whose loo
   await producer.when.subscribed({ atLeast: 2 });
   await terminate(node);
   await producer.send(1);
-  expect(await consumer.receive()).toBe(1);
+  expect(await consumer.receive({ timeoutMs: 60_000 })).toBe(1);
   cluster.network.kill(node.peer);
   await cluster.until(() => producer.consumers.length === 0);
   await producer.send(2);

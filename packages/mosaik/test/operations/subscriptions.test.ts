@@ -19,7 +19,7 @@ test("each consumer and worker of a node is reported with its own figures", asyn
     await worker.when.subscribed();
   }
   for (const price of [1, 2]) await producer.send(price);
-  await strict.receive();
+  await strict.receive({ timeoutMs: 60_000 });
   await cluster.advance(100);
   const reportOf = async ({ peer, diagnostics }: TestNode) => {
     const client = await diagnostics.inspect(peer);

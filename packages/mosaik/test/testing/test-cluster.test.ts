@@ -55,10 +55,10 @@ test("nodes call each other and receive items without any help", { tags: "slow" 
   const producer = other.streams.produce(Numbers);
   await producer.when.subscribed();
   await producer.send(await other.functions.call(Double, 2));
-  expect(await numbers.receive()).toBe(4);
+  expect(await numbers.receive({ timeoutMs: 60_000 })).toBe(4);
   await cluster.advance(30 * day);
   await producer.send(await other.functions.call(Double, 3));
-  expect(await numbers.receive()).toBe(6);
+  expect(await numbers.receive({ timeoutMs: 60_000 })).toBe(6);
 });
 
 test("a week passes without a warning, an election or a missed run", { tags: "slow" }, async () => {

@@ -40,7 +40,7 @@ it("the relay between two members gets no item, recent item or initial state", a
   const live = atBank.consume(Orders);
   await live.when.subscribed();
   await producer.send("secret past");
-  expect(await live.receive()).toBe("secret past");
+  expect(await live.receive({ timeoutMs: 60_000 })).toBe("secret past");
 
   const starts = ["first", "initial-state", "latest"] as const;
   const spies = starts.map((start) => forged.consume(Orders, { start, merge: true }));
@@ -49,7 +49,9 @@ it("the relay between two members gets no item, recent item or initial state", a
   );
   await Promise.all(consumers.map((consumer) => consumer.when.subscribed()));
   await producer.send("secret news");
-  const received = await Promise.all(consumers.map((consumer) => consumer.receive()));
+  const received = await Promise.all(
+    consumers.map((consumer) => consumer.receive({ timeoutMs: 60_000 })),
+  );
   expect(received).toEqual(["secret past", "secret state", "secret news"]);
   const text = Buffer.concat(forwarded).toString("latin1");
   expect(text).toContain("/multistream/"); // the members choose their encryption in plain text

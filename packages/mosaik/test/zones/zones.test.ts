@@ -63,7 +63,9 @@ describe("members of a zone", () => {
         ["first", "a book"],
         ["initial-state", "a state"],
       ] as const) {
-        expect(await bank?.zone.consume(Orders, { start, merge: true }).receive()).toBe(item);
+        expect(
+          await bank?.zone.consume(Orders, { start, merge: true }).receive({ timeoutMs: 60_000 }),
+        ).toBe(item);
         const spy = forged.consume(Orders, { start, merge: true });
         await cluster.until(() => spy.refusals.size > 0);
         expect([...spy.refusals.values(), spy.totals.items]).toEqual(["not-allowed", 0]);
@@ -143,13 +145,15 @@ describe("the names in a zone", () => {
         zone.produce(Orders, { initialState: () => [definition.name] });
       }
       const start = "initial-state";
-      expect(await client.streams.consume(Orders, { start, merge: true }).receive()).toBe(
-        "outside",
-      );
+      expect(
+        await client.streams.consume(Orders, { start, merge: true }).receive({ timeoutMs: 60_000 }),
+      ).toBe("outside");
       expect(await client.functions.call(Quote, "")).toBe("outside");
       for (const definition of all) {
         const zone = await client.zones.join(definition);
-        expect(await zone.consume(Orders, { start, merge: true }).receive()).toBe(definition.name);
+        expect(
+          await zone.consume(Orders, { start, merge: true }).receive({ timeoutMs: 60_000 }),
+        ).toBe(definition.name);
         expect(await zone.call(Quote, "")).toBe(definition.name);
       }
     }));

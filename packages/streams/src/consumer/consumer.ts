@@ -1,9 +1,11 @@
-import { type Condition, condition, type PeerId } from "@mosaik/primitives";
+import { type Clock, type Condition, condition, type PeerId } from "@mosaik/primitives";
 import {
+  checkDuration,
   checkInteger,
   checkOptions,
   checkType,
   inSpan,
+  type OptionNames,
   waitOptions,
 } from "@mosaik/primitives/internal";
 import { batchItemsDefault } from "../config.ts";
@@ -18,7 +20,7 @@ import {
   emptyInbox,
   type Inbox,
   type InitialState,
-  type LoopOwner,
+  type ReadOwner,
   type RunDelivery,
 } from "./inbox.ts";
 import type { ProducerSurvey } from "./producer-survey.ts";
@@ -43,6 +45,19 @@ export interface ConsumerConditions extends StreamConditions {
    */
   caughtUp(options?: { readonly signal?: AbortSignal }): Condition;
 }
+
+/** Options of {@link Consumer.receive}, which needs at least one of them. */
+export type ReceiveOptions = {
+  /**
+   * How long to wait for an item, in milliseconds. An item that has already arrived is returned even with 0.
+   * `Infinity` waits until the consumer closes, so use it only if you never abandon the call.
+   */
+  readonly timeoutMs?: number | undefined;
+  /** Stops waiting when it aborts. If it has already aborted, the call takes no item. */
+  readonly signal?: AbortSignal | undefined;
+} & ({ readonly timeoutMs: number } | { readonly signal: AbortSignal });
+
+const receiveOptions: OptionNames<ReceiveOptions> = { timeoutMs: true, signal: true };
 
 /** The consumer for a value of the option `start`. Only `"initial-state"` adds a kind of delivery. */
 export type ConsumerFrom<Item, Start extends StreamStart> = Consumer<
@@ -70,7 +85,7 @@ export class Consumer<Item, State = never> implements AsyncIterable<Item> {
   readonly when: ConsumerConditions;
   readonly #inbox: Inbox<Item>;
   readonly #raw: RawConsumer;
-  readonly #owner: LoopOwner;
+  readonly #owner: ReadOwner;
   readonly #spans: ConsumerSpans | undefined;
   /** True if bare items would hide that a state replaces the earlier items. */
   readonly #needsDeliveries: boolean;
@@ -86,11 +101,12 @@ export class Consumer<Item, State = never> implements AsyncIterable<Item> {
       start,
       merge,
     }: Pick<ConsumeOptions<unknown, StreamStart>, "signal" | "start" | "merge">,
+    clock: Clock,
   ) {
     this.definition = definition;
     this.#inbox = inbox;
     this.#raw = raw;
-    this.#owner = { name: definition.name, signal, close: () => raw.close() };
+    this.#owner = { name: definition.name, signal, clock, close: () => raw.close() };
     this.#spans = spans;
     this.#needsDeliveries = start === "initial-state" && merge !== true;
     this.when = {
@@ -173,26 +189,28 @@ export class Consumer<Item, State = never> implements AsyncIterable<Item> {
   }
 
   /**
-   * Waits for the next item. Aborting the wait does not lose an item. Use `signal` for a timeout,
-   * because a call that has lost a `Promise.race` still takes the next item.
+   * Waits for the next item. A call that runs out of time or is aborted takes nothing, so the next
+   * call gets the item. Calls that wait at the same time get one item each, in their order.
    *
    * @returns The item, or `undefined` once the consumer is closed and all of its items have been
    * read.
+   * @throws `TIMEOUT` if no item has arrived within `timeoutMs`.
    * @throws The reason of `signal` if it aborts.
+   * @throws `TypeError` if the call has neither `timeoutMs` nor `signal`.
    * @example
    * ```ts
-   * const next = await consumer.receive({ signal: AbortSignal.timeout(5_000) });
+   * const next = await consumer.receive({ timeoutMs: 5_000 });
    * ```
    */
-  receive(options?: { readonly signal?: AbortSignal }): Promise<Item | undefined> {
+  receive(options: ReceiveOptions): Promise<Item | undefined> {
     // Not an async method, which would cost another promise for each item.
     try {
-      checkOptions("receive()", options, waitOptions);
       this.#checkBareItems();
+      checkReceiveOptions(options);
     } catch (error) {
       return Promise.reject(error);
     }
-    return this.#inbox.reader.receive(options?.signal);
+    return this.#inbox.reader.receive(this.#owner, options.timeoutMs, options.signal);
   }
 
   /**
@@ -332,4 +350,19 @@ export class Consumer<Item, State = never> implements AsyncIterable<Item> {
       `with start: "initial-state", a new state of "${this.definition.name}" replaces what its producer has sent before, and bare items do not show where it begins: fold the stream into a view with node.views.fold(), read deliveries(), or pass merge: true to consume() if states only add or overwrite`,
     );
   }
+}
+
+function checkReceiveOptions(options: ReceiveOptions | undefined): void {
+  checkOptions("receive()", options, receiveOptions);
+  const timeoutMs = options?.timeoutMs;
+  if (timeoutMs === undefined) {
+    if (options?.signal) return;
+    throw new TypeError(
+      "receive() needs timeoutMs or signal, because a call that is abandoned still takes the next item: replace a Promise.race against a timer with receive({ timeoutMs }), which rejects with TIMEOUT and takes nothing, or read all items with for await",
+    );
+  }
+  if (timeoutMs === Number.POSITIVE_INFINITY) return;
+  checkType("timeoutMs", "a number of milliseconds", timeoutMs, typeof timeoutMs === "number");
+  checkInteger("timeoutMs", timeoutMs, 0);
+  checkDuration("timeoutMs", timeoutMs, "pass Infinity to wait until the consumer closes");
 }

@@ -1,11 +1,11 @@
-import { MosaikError, type PeerId, type TraceContext } from "@mosaik/primitives";
+import { type Clock, MosaikError, type PeerId, type TraceContext } from "@mosaik/primitives";
 import { microtasks, OncePerTurn } from "@mosaik/primitives/internal";
 import { frameHeaderBytes, frameLength, itemCost } from "@mosaik/transport/internal";
 import { rememberedMax } from "../config.ts";
 import { decodeItem, type StreamDefinition } from "../define-stream.ts";
 import { itemOfTraced, traceOfTraced } from "../items/item-trace.ts";
 import type { ProducerPosition, StreamPosition } from "../items/start.ts";
-import { PendingCalls } from "../structures/pending-calls.ts";
+import { type CallTimeout, PendingCalls } from "../structures/pending-calls.ts";
 import type { ConsumerSpans } from "./consumer-spans.ts";
 import type { RawListener } from "./incoming-stream.ts";
 import type { RawSource } from "./raw-source.ts";
@@ -527,12 +527,13 @@ function sum(left: number | undefined, right: number | undefined): number | unde
 /** A function that takes something from an inbox, or returns {@link emptyInbox}. */
 type TakeFromInbox<Value> = () => Value | typeof emptyInbox;
 
-/** The consumer as its loops see it. */
-export interface LoopOwner {
+/** The consumer as its loops and its calls of `receive()` see it. */
+export interface ReadOwner {
   /** The name of the stream. */
   readonly name: string;
   /** Once it has aborted, loops take no more items. */
   readonly signal: AbortSignal | undefined;
+  readonly clock: Clock;
   /** Closes the consumer, and thereby ends the pending reads. */
   close(): void;
 }
@@ -585,33 +586,38 @@ class InboxReader<Item> {
   /**
    * Waits for the next item. Resolves with `undefined` after {@link end}, once the inbox is empty.
    *
-   * @throws The reason of `signal` if it aborts.
+   * @throws `TIMEOUT` after `timeoutMs`, or the reason of `signal` if it aborts.
    */
-  receive(signal: AbortSignal | undefined): Promise<Item | undefined> {
+  receive(
+    owner: ReadOwner,
+    timeoutMs: number | undefined,
+    signal: AbortSignal | undefined,
+  ): Promise<Item | undefined> {
     if (signal?.aborted) return Promise.reject(signal.reason);
     this.#waking.flush();
     const item = this.#inbox.take();
     if (item !== emptyInbox) return Promise.resolve(item);
-    return this.#wait<Item | undefined>(() => this.#inbox.take(), undefined, signal);
+    const timeout = timeoutOf(owner, timeoutMs);
+    return this.#wait<Item | undefined>(() => this.#inbox.take(), undefined, signal, timeout);
   }
 
   /** Iterates over single items. */
-  items(owner: LoopOwner): AsyncIterator<Item> {
+  items(owner: ReadOwner): AsyncIterator<Item> {
     return this.#iterate(owner, () => this.#inbox.take());
   }
 
   /** Iterates over items and gaps with their origin. */
-  deliveries(owner: LoopOwner): AsyncIterator<Delivery<Item> | InitialState<Item>> {
+  deliveries(owner: ReadOwner): AsyncIterator<Delivery<Item> | InitialState<Item>> {
     return this.#iterate(owner, () => this.#inbox.takeDelivery() ?? emptyInbox);
   }
 
   /** Iterates over items and gaps with their places in their runs. */
-  runDeliveries(owner: LoopOwner): AsyncIterator<RunDelivery<Item>> {
+  runDeliveries(owner: ReadOwner): AsyncIterator<RunDelivery<Item>> {
     return this.#iterate(owner, () => this.#inbox.takeRunDelivery() ?? emptyInbox);
   }
 
   /** Iterates over arrays of up to `max` items. */
-  batches(owner: LoopOwner, max: number): AsyncIterator<readonly Item[]> {
+  batches(owner: ReadOwner, max: number): AsyncIterator<readonly Item[]> {
     return this.#iterate(owner, () => {
       const batch = this.#inbox.takeBatch(max);
       return batch.length === 0 ? emptyInbox : batch;
@@ -619,7 +625,7 @@ class InboxReader<Item> {
   }
 
   /** Creates the iterator by hand: an async generator would cost several promises per item. */
-  #iterate<Value>(owner: LoopOwner, take: TakeFromInbox<Value>): AsyncIterator<Value> {
+  #iterate<Value>(owner: ReadOwner, take: TakeFromInbox<Value>): AsyncIterator<Value> {
     const { name, signal } = owner;
     if (this.#wasLoopLeft) {
       const message = `this consumer of "${name}" was closed when an earlier loop over it was left; call consume() again, or read with receive(), which leaves it open`;
@@ -654,9 +660,25 @@ class InboxReader<Item> {
     take: TakeFromInbox<Value>,
     whenEnded: Value,
     signal: AbortSignal | undefined,
+    timeout?: CallTimeout,
   ): Promise<Value> {
     if (this.#isEnded) return Promise.resolve(whenEnded);
     // Resolved only with what `take` returned, or with `whenEnded`.
-    return this.#reads.add({ take, whenEnded }, signal) as Promise<Value>;
+    return this.#reads.add({ take, whenEnded }, signal, 0, timeout) as Promise<Value>;
   }
+}
+
+function timeoutOf(
+  { name, clock }: ReadOwner,
+  timeoutMs: number | undefined,
+): CallTimeout | undefined {
+  if (timeoutMs === undefined || timeoutMs === Number.POSITIVE_INFINITY) return undefined;
+  const error = (): MosaikError =>
+    new MosaikError(
+      "TIMEOUT",
+      `no item of "${name}" has arrived within ${timeoutMs} ms, and the call has taken nothing: call receive() again, or look at consumer.producers and consumer.refusals if you expected an item`,
+      { detail: "no-effect" },
+    );
+  // A real timer takes a millisecond too. Without it, a loop that polls with 0 would make virtual time stand still.
+  return { clock, ms: Math.max(1, timeoutMs), error };
 }

@@ -28,11 +28,12 @@ it("a consumer keeps the unread items and the positions of former producers, but
     for (let item = 0; item < 10; item++) {
       const node = await cluster.node();
       await node.streams.produce(Numbers).send(item);
-      if (item < 5) expect(await consumer.receive()).toBe(item);
+      if (item < 5) expect(await consumer.receive({ timeoutMs: 60_000 })).toBe(item);
       await node.close();
     }
     await cluster.sleep(60_000);
-    for (let item = 5; item < 10; item++) expect(await consumer.receive()).toBe(item);
+    for (let item = 5; item < 10; item++)
+      expect(await consumer.receive({ timeoutMs: 60_000 })).toBe(item);
     setFlagsFromString("--expose-gc");
     runInNewContext("gc")();
     expect(streams.map((stream) => stream.deref() !== undefined)).toEqual(Array(10).fill(false));

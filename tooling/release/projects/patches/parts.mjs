@@ -21,6 +21,6 @@ const hub = await start([]);
 const sensor = await start([hub.invite()]);
 const readings = hub.streams.consume(Readings);
 await sensor.streams.produce(Readings).send(21);
-assert.equal(await readings.receive(), 21);
+assert.equal(await readings.receive({ timeoutMs: 60_000 }), 21);
 await sensor.close();
 await hub.close();

@@ -99,7 +99,7 @@ test("an item reaches the other node", async (t) => {
 
   const heard = one.streams.consume(Hello);
   await other.streams.produce(Hello).send({ from: "other", n: 1 });
-  assert.deepEqual(await heard.receive(), { from: "other", n: 1 });
+  assert.deepEqual(await heard.receive({ timeoutMs: 5_000 }), { from: "other", n: 1 });
 });
 `;
 

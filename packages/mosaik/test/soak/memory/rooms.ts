@@ -48,7 +48,7 @@ export async function visitRoom(node: Node, beforeLeaving?: () => void): Promise
   await using _players = await node.presence.watch(Players, "all");
   await using moves = node.streams.consume(Moves);
   const play = async (): Promise<void> => {
-    await moves.receive({ signal: AbortSignal.timeout(timeoutMs) });
+    await moves.receive({ timeoutMs });
     beforeLeaving?.();
     await node.functions.call(Leave, 1, { timeoutMs });
   };

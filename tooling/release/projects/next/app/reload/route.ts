@@ -40,7 +40,7 @@ export async function GET(): Promise<Response> {
     peer: node.peer,
     handledBy: [
       await node.functions.call(Edition, null),
-      await consumer.receive(),
+      await consumer.receive({ timeoutMs: 60_000 }),
       ...(await Promise.all(runs)),
     ],
     firstVisit: await visits.get("1"),
