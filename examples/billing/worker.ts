@@ -28,7 +28,7 @@ invoices.work(
     await run.step("receipt", (step) => post("/receipts", invoice, step), inTime);
     run.progress("Receipt sent");
   },
-  { concurrency: 20 },
+  { concurrency: 20, steps: ["request", "paid:*", "remind:*", "receipt"] },
 );
 
 webhooks.work((event, run) => post(`/hooks/${event.customer}`, event, run), { concurrency: 20 });

@@ -14,6 +14,7 @@ import {
   type Host,
   Limiter,
   numberOf,
+  stepsOf,
 } from "../../../../store/test/jobs/workflow/simulation/shop/shop.ts";
 import type { Player } from "./workload.ts";
 
@@ -47,7 +48,7 @@ export async function fulfil(player: Player, release: Release): Promise<void> {
       books.set(number, own);
       return new Fulfilment(host, orderOf(number), own, run).handle();
     },
-    { concurrency: 4, leaseMs: 5_000 },
+    { concurrency: 4, leaseMs: 5_000, steps: stepsOf(release) },
   );
 }
 

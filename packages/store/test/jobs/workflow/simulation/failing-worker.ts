@@ -39,7 +39,7 @@ export class FailingWorker {
       async (_, run) => {
         for (const step of steps) await run.step(step, () => perform(run.id, step), { retry });
       },
-      { concurrency: 4, leaseMs },
+      { concurrency: 4, leaseMs, steps },
     );
   }
 

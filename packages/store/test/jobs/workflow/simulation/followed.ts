@@ -21,7 +21,7 @@ export function workOnFollowed({ node, clock }: Process, leaseMs: number): JobWo
       }
       run.progress(rounds);
     },
-    { leaseMs, replayEveryStep: true },
+    { leaseMs, steps: ["pause:*"], replayEveryStep: true },
   );
 }
 

@@ -72,11 +72,11 @@ export interface Host {
 export class Handler {
   readonly #host: Host;
   readonly #workflow: Workflow;
-  readonly #run: JobRun;
+  readonly #run: JobRun<string>;
   readonly #children = new Map<string, ChildJob<number>>();
   #hasEnded = false;
 
-  constructor(host: Host, workflow: Workflow, run: JobRun) {
+  constructor(host: Host, workflow: Workflow, run: JobRun<string>) {
     this.#host = host;
     this.#workflow = workflow;
     this.#run = run;

@@ -40,9 +40,9 @@ export class Outage {
           await run.step("call", call).finally(() => inMemory--);
         }
         this.#healthyRuns++;
-        for (const name of ["a", "b"]) await run.sleep(name, 200);
+        for (const name of ["a", "b"] as const) await run.sleep(name, 200);
       },
-      { leaseMs },
+      { leaseMs, steps: ["call", "a", "b"] },
     );
   }
 

@@ -49,7 +49,7 @@ export function workOnRounds({ node, clock }: Process, leaseMs: number): JobWork
       // Signals also arrive while the next round is waiting, and just as this one ends.
       await run.step("close", () => sleep(clock, 150));
     },
-    { concurrency: 2, leaseMs },
+    { concurrency: 2, leaseMs, steps: ["deposit:*", "book:*", "next round", "close"] },
   );
 }
 

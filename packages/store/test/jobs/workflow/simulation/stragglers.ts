@@ -76,7 +76,7 @@ export class StragglerJobs {
         // The next run skips the outer step.
         if (run.attempt === 1) throw new Error("planned");
       },
-      { concurrency: 2, leaseMs },
+      { concurrency: 2, leaseMs, steps: ["work", "outer"] },
     );
   }
 

@@ -67,7 +67,12 @@ export class UnawaitedJobs {
           if (use === "raced") await Promise.race([handling, "cached"]);
         }
       },
-      { concurrency: 2, leaseMs, replayEveryStep: this.#dice.chance(0.5) },
+      {
+        concurrency: 2,
+        leaseMs,
+        steps: ["reserve", "charge:*", "ship:*"],
+        replayEveryStep: this.#dice.chance(0.5),
+      },
     );
   }
 

@@ -440,7 +440,8 @@ class Story implements WorkloadRun {
     const workers: JobWorker[] = queueNames.map((queueName) => {
       const queue = defineWorkflows(queueName, plan).createHandle(process.node.data.client);
       // With so few slots, workflows that kept theirs while they wait would block all others.
-      const options = { concurrency: dice.between(1, 3), leaseMs };
+      // The plan makes up the names. Both releases list all of them, so either may continue any job.
+      const options = { concurrency: dice.between(1, 3), leaseMs, steps: ["*"] as const };
       return queue.work((serial, run) => {
         const workflow = plan.workflows[serial];
         if (workflow === undefined) throw new Error(`the plan has no workflow ${serial}`);

@@ -36,6 +36,32 @@ export function definitionsOf(release: Release, flaw?: Flaw) {
   };
 }
 
+const oldSteps = [
+  "check",
+  "reserve",
+  "fax",
+  "charge",
+  "invoice",
+  "note:*",
+  "print:*",
+  "decision",
+  "quote:*",
+  "ship",
+  "sms",
+  "mail",
+  "audit",
+] as const;
+/** The new release has removed the fax, which stays listed for the older orders. */
+const newSteps = [...oldSteps, "screen", "insure"] as const;
+type StepName =
+  | Exclude<(typeof newSteps)[number], `${string}*`>
+  | `${"note" | "print" | "quote"}:${string}`;
+
+/** The option `steps` of a release. All releases share one handler, so the type has the names of all. */
+export function stepsOf(release: Release): readonly (typeof newSteps)[number][] {
+  return release === "old" ? oldSteps : newSteps;
+}
+
 /** Lets one call run at a time, like `p-limit`. All jobs of a process share it. */
 export class Limiter {
   /** The calls that hold the permit or wait for it. */
@@ -66,9 +92,9 @@ export class Fulfilment {
   readonly #host: Host;
   readonly #order: Order;
   readonly #books: Books;
-  readonly #run: JobRun;
+  readonly #run: JobRun<StepName>;
 
-  constructor(host: Host, order: Order, books: Books, run: JobRun) {
+  constructor(host: Host, order: Order, books: Books, run: JobRun<StepName>) {
     this.#host = host;
     this.#order = order;
     this.#books = books;
@@ -84,11 +110,12 @@ export class Fulfilment {
     await run.step("reserve", (step) => reserve(step, 1), {
       compensate: (_, step) => reserve(step, -1),
     });
-    await this.#step(release === "old" ? "fax" : "screen");
+    if (release === "old") await this.#step("fax");
+    else if (run.has("screen")) await this.#step("screen");
     await limiter.run(() => this.#charge());
     await run.step("invoice", (step) => markPaid(this.#host.process, release, this.#order, step));
     if (this.#has("handler-throws")) throw new TypeError("the bad release has a bug");
-    if (release !== "old") await this.#undoable("insure", "uninsure");
+    if (release !== "old" && run.has("insure")) await this.#undoable("insure", "uninsure");
 
     const notes = await this.#collectNotes();
     const { Approval } = definitionsOf(release, plan.flaw);
@@ -160,7 +187,7 @@ export class Fulfilment {
 
   /** A step with an effect in another system, and the compensation that takes the effect back. */
   #undoable(
-    effect: Effect,
+    effect: Effect & StepName,
     inverse: Effect,
     request: (step: Step, apply: () => void) => unknown = (_, apply) => apply(),
   ): Promise<void> {
@@ -178,7 +205,7 @@ export class Fulfilment {
     );
   }
 
-  #step(name: string, work: (step: Step) => void = () => {}): Promise<void> {
+  #step(name: StepName, work: (step: Step) => void = () => {}): Promise<void> {
     return this.#run.step(name, (step) => this.#execute(name, step, () => work(step)));
   }
 

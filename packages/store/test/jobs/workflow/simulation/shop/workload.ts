@@ -16,7 +16,7 @@ import { Books } from "./books.ts";
 import { checkOrder } from "./model.ts";
 import { busyMs, drawOrder, type Order, type Plan, planOf, type Release } from "./plan.ts";
 import { plantedBugs } from "./planted-bugs.ts";
-import { definitionsOf, docks, Fulfilment, type Host, Limiter, numberOf } from "./shop.ts";
+import { definitionsOf, docks, Fulfilment, type Host, Limiter, numberOf, stepsOf } from "./shop.ts";
 import { idOf, Website } from "./website.ts";
 
 /** How long the orders may take after the last fault and the last deploy, in milliseconds. */
@@ -170,7 +170,7 @@ class Story implements WorkloadRun {
         if (order === undefined || books === undefined) throw new Error(`${run.id} is not planned`);
         return new Fulfilment(host, order, books, run).handle();
       },
-      { concurrency: dice.between(1, 4), leaseMs: 2_000 },
+      { concurrency: dice.between(1, 4), leaseMs: 2_000, steps: stepsOf(release) },
     );
     void this.#watchDeclines(host, worker);
     return { close: () => this.#close(host, worker) };
