@@ -29,6 +29,7 @@ import { splitViews } from "../../../packages/store/test/event-log/simulation/sp
 import { events } from "../../../packages/store/test/event-log/simulation/workload.ts";
 import { interruptions } from "../../../packages/store/test/jobs/queue/simulation/interruptions.ts";
 import { queue } from "../../../packages/store/test/jobs/queue/simulation/workload.ts";
+import { workflowReleases } from "../../../packages/store/test/jobs/workflow/simulation/releases/workload.ts";
 import { shop } from "../../../packages/store/test/jobs/workflow/simulation/shop/workload.ts";
 import { workflows } from "../../../packages/store/test/jobs/workflow/simulation/workload.ts";
 import { elections } from "../../../packages/store/test/lock/simulation/workload.ts";
@@ -83,6 +84,8 @@ const solitary: readonly Workload[] = [
   updates,
   // Half of its seeds must be free of faults, and its deploys would make every seed of `all` slow.
   shop,
+  // Half of its seeds must be free of faults, and it takes every problem in those for a false alarm.
+  workflowReleases,
   // It adds nothing to the faults of other workloads, and would only make every seed of `all` slower.
   interruptions,
   // Its time limits need long stretches of calm, and its seeds last for minutes.

@@ -62,6 +62,7 @@ const summaries: Readonly<Record<string, string>> = {
   verdict: "Work that stops and programs that crash, beside waits and restarts that are no problem",
   "web-clients": "Clients of Socket.IO and of gateways that move between web servers",
   "web-stores": "Logouts beside slow requests, and a cache whose writes fail",
+  "workflow-releases": "Releases that add, rename and remove steps, through deploys and rollbacks",
   workflows: "Workflows, with faults between their steps",
 };
 
