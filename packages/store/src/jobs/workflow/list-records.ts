@@ -1,12 +1,13 @@
 /**
  * How a job stores its list of steps, and the names that it is bound to without having their records.
  *
- * Both are records of its step log, which the data nodes keep like any other. Each is a sleep without a time, so it never
+ * These are records of its step log, which the data nodes keep like any other. Each is a sleep without a time, so it never
  * ends, takes no sequence, and holds up no replay. No step begins with `undo:`, so no compensation has such a name.
  *
  * | name | output |
  * |---|---|
  * | `undo:undo:steps` | the list, or nothing if the list consists of the names of the earlier records |
+ * | `undo:undo:steps:` number | the list of a worker that lacks some of the job's names, and has continued the job |
  * | `undo:undo:has:` name | nothing |
  *
  * @module
@@ -20,12 +21,14 @@ import type { StepNames } from "./step-names.ts";
 
 const prefix = undoPrefix + undoPrefix;
 const keyPrefix = encodeKeyPrefix(prefix);
+const narrowerPrefix = `${prefix}steps:`;
+const narrowerKeyPrefix = encodeKeyPrefix(narrowerPrefix);
 const markPrefix = `${prefix}has:`;
 
 /** The name of the record with the job's list. */
 export const listKey: Key = encodeKey(`${prefix}steps`);
 
-/** Whether a record is the list or a mark, which applications never see. */
+/** Whether a record is a list or a mark, which applications never see. */
 export function isListRecord(key: Key): boolean {
   return key.startsWith(keyPrefix);
 }
@@ -35,12 +38,22 @@ export function listChange(names: StepNames | undefined): StepChange {
   return { name: listKey, kind: "sleep", state: "waiting", output: names?.encoded };
 }
 
+/** Whether a record has the list of a worker that lacks some of the job's names. */
+export function isNarrowerList(key: Key): boolean {
+  return key.startsWith(narrowerKeyPrefix);
+}
+
+/** Stores the list of a worker that lacks some of the job's names. `number` counts the earlier such lists. */
+export function narrowerListChange(number: number, names: StepNames): StepChange {
+  return { ...listChange(names), name: encodeKey(narrowerPrefix + number) };
+}
+
 /** Stores a mark, which counts as a record of a name. */
 export function markChange(name: string): StepChange {
   return { name: encodeKey(markPrefix + name), kind: "sleep", state: "waiting" };
 }
 
-/** The name that a worker has to list for a record. It is `undefined` for the list, a compensation and a loose signal. */
+/** The name that a worker has to list for a record. It is `undefined` for a list, a compensation and a loose signal. */
 export function nameToList(key: Key): string | undefined {
   const name = decodeKey(key);
   if (typeof name !== "string") return undefined;

@@ -193,7 +193,8 @@ export interface JobSteps<in Name extends string = never> {
    * pass a step that a release has added. The worker has to list the name too.
    *
    * A true answer is stored before the next step begins, and counts as a record of that name. From then on, only workers
-   * that list the name continue the job.
+   * that list the name continue the job. Until then, a worker without the name may begin a step of the job, and the answer
+   * is false after that. To keep a job from older workers from the start, ask at the top of the handler.
    *
    * @example
    * ```ts

@@ -2,7 +2,15 @@ import { equalBytes } from "@mosaik/primitives/internal";
 import { encodeKey } from "../../engine/encoding/key-format.ts";
 import type { Key } from "../../engine/table.ts";
 import { checkStepName } from "./define-signal.ts";
-import { isListRecord, listChange, listKey, markChange, nameToList } from "./list-records.ts";
+import {
+  isListRecord,
+  isNarrowerList,
+  listChange,
+  listKey,
+  markChange,
+  nameToList,
+  narrowerListChange,
+} from "./list-records.ts";
 import type { StepKind, StepRecord } from "./operations/step-layout.ts";
 import type { StepChange } from "./operations/step-report.ts";
 import { StepNames } from "./step-names.ts";
@@ -35,6 +43,10 @@ const noNames = new StepNames([]);
  *
  * Otherwise the job is declined. A *mark* counts as a record of a name. The job gets one when {@link has} answers true,
  * because the handler then acts on the answer, and before a new step begins, because that may be interrupted.
+ *
+ * A worker that lacks some of the job's names may take the job past a question that nobody has asked yet, and run the old
+ * step there. So the job stores that worker's list first, and {@link has} is false for what it lacks. That changes no
+ * answer, because the worker would have declined a job with a mark of such a name.
  */
 export class StepList {
   readonly #stepLog: ListStepLog;
@@ -43,6 +55,10 @@ export class StepList {
   /** The record with the job's list, if an earlier run has stored it. */
   #stored: StepRecord | undefined;
   #hasList = false;
+  /** The lists of the workers that have continued the job without some of its names. */
+  readonly #narrower = new Map<Key, StepNames>();
+  /** Whether this worker's list has yet to be stored among those. */
+  #mustNarrow = false;
   /** The numbers of the records that earlier runs have stored, by their names. It is emptied once they are checked. */
   readonly #loaded = new Map<string, number>();
   readonly #marks = new Set<string>();
@@ -56,22 +72,24 @@ export class StepList {
     this.#ofJob = ofWorker;
   }
 
-  /** The number of records that the list and the marks take. */
+  /** The number of records that the lists and the marks take. */
   get recordCount(): number {
-    return Number(this.#hasList) + this.#marks.size;
+    return Number(this.#hasList) + this.#narrower.size + this.#marks.size;
   }
 
   /**
-   * Resolves when the list and the marks are stored, and is `undefined` if they are. A change of the step log need not
+   * Resolves when the lists and the marks are stored, and is `undefined` if they are. A change of the step log need not
    * wait for it, because changes are stored in order. It rejects if the run ends first.
    */
   get storing(): Promise<void> | undefined {
     return this.#storing;
   }
 
-  /** Notes a record of an earlier run. */
+  /** Notes a record of an earlier run. @throws the reason if it declines the job. */
   learn(key: Key, record: StepRecord): void {
     if (key === listKey) this.#stored = record;
+    if (isNarrowerList(key) && record.output !== null)
+      this.#narrower.set(key, this.#decode(record.output));
     const name = nameToList(key);
     if (name === undefined) return;
     this.#loaded.set(name, record.number);
@@ -84,6 +102,8 @@ export class StepList {
     if (this.#stored !== undefined) {
       this.#hasList = true;
       this.#ofJob = this.#readList(this.#stored);
+      this.#mustNarrow =
+        this.#findDropped() !== undefined && ![...this.#narrower.values()].includes(this.#ofWorker);
     } else if (this.#loaded.size > 0 && this.#ofWorker !== noNames) {
       // COMPAT(9b0124bb5): its workers store no list. If the job has evidently begun with other names than this worker's,
       // the next worker must know that too. The report of a decline is applied after this change.
@@ -108,7 +128,7 @@ export class StepList {
       waking.then(() => stepLog.decline(describeUnlisted(name))).catch(() => {});
       throw new Error(describeUnlisted(name));
     }
-    const isListed = this.#ofJob.has(name);
+    const isListed = [this.#ofJob, ...this.#narrower.values()].every((names) => names.has(name));
     // A job that undoes its steps replays its handler only to find them.
     if (isListed && !stepLog.hasEnded && stepLog.ending === undefined) this.#mark(name);
     return isListed;
@@ -118,18 +138,26 @@ export class StepList {
   admit(name: string, key: Key, kind: StepKind): void {
     if (!this.#ofWorker.has(name)) this.#stepLog.decline(describeUnlisted(name));
     this.#storeList(this.#ofWorker);
-    if (this.#ofJob.has(name) || this.#marks.has(name) || this.#stepLog.get(key) !== undefined)
-      return;
-    if (!this.#takesNewNames) this.#checkNewName(name);
-    this.#takesNewNames = true;
-    // A wait or a child has a record from its beginning.
-    if (kind === "step") this.#mark(name);
+    if (this.#stepLog.get(key) !== undefined) return;
+    if (!this.#ofJob.has(name) && !this.#marks.has(name)) {
+      if (!this.#takesNewNames) this.#checkNewName(name);
+      this.#takesNewNames = true;
+      // A wait or a child has a record from its beginning.
+      if (kind === "step") this.#mark(name);
+    }
+    if (this.#mustNarrow) this.#narrow();
+  }
+
+  /** An entry of the job's list that the worker does not list. */
+  #findDropped(): string | undefined {
+    if (this.#ofJob === this.#ofWorker) return undefined;
+    return this.#ofJob.entries.find((entry) => !this.#ofWorker.has(entry));
   }
 
   #checkNewName(name: string): void {
     const stepLog = this.#stepLog;
     const lacks = `the job began with a list of steps that lacks "${name}"`;
-    const dropped = this.#ofJob.entries.find((entry) => !this.#ofWorker.has(entry));
+    const dropped = this.#findDropped();
     if (dropped !== undefined) {
       stepLog.decline(
         `${lacks} and has "${dropped}", which this worker does not list, so one may be another name for the other; ` +
@@ -146,15 +174,24 @@ export class StepList {
   }
 
   #readList({ output, number }: StepRecord): JobNames {
-    if (output !== null) {
-      if (equalBytes(output, this.#ofWorker.encoded)) return this.#ofWorker;
-      const unreadable = "this release cannot read the job's list of steps";
-      return StepNames.decode(output) ?? this.#stepLog.decline(unreadable);
-    }
+    if (output !== null) return this.#decode(output);
     // These are names, so a `*` in them stands for itself.
     const entries = [...this.#loaded].flatMap(([name, at]) => (at < number ? [name] : []));
     const names = new Set(entries);
     return { entries, has: (name) => names.has(name) };
+  }
+
+  #decode(output: Uint8Array): StepNames {
+    if (equalBytes(output, this.#ofWorker.encoded)) return this.#ofWorker;
+    const unreadable = "this release cannot read the job's list of steps";
+    return StepNames.decode(output) ?? this.#stepLog.decline(unreadable);
+  }
+
+  #narrow(): void {
+    const change = narrowerListChange(this.#narrower.size, this.#ofWorker);
+    this.#mustNarrow = false;
+    this.#narrower.set(change.name, this.#ofWorker);
+    this.#store(change);
   }
 
   #storeList(names: StepNames | undefined): void {
