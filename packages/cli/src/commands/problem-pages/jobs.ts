@@ -41,6 +41,7 @@ export const jobPages: ProblemPages = {
   "queue.declined": {
     text: [
       "A job has been declined for a minute. Read the reasons with `mosaik queues jobs QUEUE --state declined`, then roll back or deploy a release that can run the jobs. Otherwise they become dead letters after seven days.",
+      "After a rollback, a workflow waits if it has run or asked for a step that the old release lacks. Deploy the newer release again, or add that name to `steps`, which lets the job end without the step.",
     ],
   },
   "queue.dead-letters": {
@@ -51,6 +52,7 @@ export const jobPages: ProblemPages = {
   "worker.stalled": {
     text: [
       "A handler without a `timeoutMs` has run for five minutes without a step or `run.progress()`, and other work waits for it. The worker's log names the job. Restart the worker, which runs the handler again, and set `timeoutMs` to the time that the handler may take.",
+      "A workflow is reported even if nothing waits for it, once it has spent five minutes outside its steps and waits. Look for a limiter around a wait: a job that sleeps never returns its permit. Put limiters only around steps.",
     ],
   },
   "worker.full": {
