@@ -103,11 +103,14 @@ export const running: Scenario[] = [
     },
     async mosaik(queue) {
       const seen: unknown[] = [];
-      queue.work(async (_, run) => {
-        await run.step("charge", () => seen.push("charge"));
-        seen.push("ship");
-        await fail();
-      });
+      queue.work(
+        async (_, run) => {
+          await run.step("charge", () => seen.push("charge"));
+          seen.push("ship");
+          await fail();
+        },
+        { steps: ["charge"] },
+      );
       await succeeds(queue.waitFor(await queue.add({}, { retry })));
       return seen;
     },
@@ -126,11 +129,14 @@ export const running: Scenario[] = [
     async mosaik(queue) {
       const start = Date.now();
       let runs = 0;
-      queue.work(async (_, run) => {
-        if (runs++ === 0) throw new RetryLaterError("later", { delayMs: 200 });
-        await run.sleep("rest", 200);
-        return Date.now() - start >= 390;
-      });
+      queue.work(
+        async (_, run) => {
+          if (runs++ === 0) throw new RetryLaterError("later", { delayMs: 200 });
+          await run.sleep("rest", 200);
+          return Date.now() - start >= 390;
+        },
+        { steps: ["rest"] },
+      );
       return queue.waitFor(await queue.add(1, { retry: { attempts: 1 } }));
     },
   }),
@@ -212,10 +218,13 @@ export const running: Scenario[] = [
         seen.push("label");
         return item;
       });
-      queue.work(async (_, run) => {
-        seen.push("order");
-        return run.waitForChild(await run.startChild("label", Labels, "tea"));
-      });
+      queue.work(
+        async (_, run) => {
+          seen.push("order");
+          return run.waitForChild(await run.startChild("label", Labels, "tea"));
+        },
+        { steps: ["label"] },
+      );
       return [await queue.waitFor(await queue.add(1)), seen[0]];
     },
   }),

@@ -41,8 +41,8 @@ export const stepNames = ["reserve", "charge", "pack", "ship", "notify"] as cons
 
 /** What a workflow needs of its engine. */
 export interface Engine {
-  step(name: string, body: () => Promise<string>): Promise<string>;
-  sleep(name: string, ms: number): Promise<void>;
+  step(name: (typeof stepNames)[number], body: () => Promise<string>): Promise<string>;
+  sleep(name: "cooling-off", ms: number): Promise<void>;
 }
 
 /** The workflow that all sides run. */

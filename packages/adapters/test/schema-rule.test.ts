@@ -105,10 +105,13 @@ const places: Record<string, (trial: Trial) => Promise<unknown>> = {
     const queue = await node.open(defineQueue(name, anything));
     const job = await queue.add(1);
     await attempt(queue.signal(job.id, defineSignal(name, { schema }), input));
-    queue.work(async (_, run) => {
-      const signal = await run.waitForSignal(defineSignal(name, anything), { timeoutMs: 100 });
-      return signal.timedOut ? undefined : signal.value;
-    });
+    queue.work(
+      async (_, run) => {
+        const signal = await run.waitForSignal(defineSignal(name, anything), { timeoutMs: 100 });
+        return signal.timedOut ? undefined : signal.value;
+      },
+      { steps: ["*"] },
+    );
     return queue.waitFor(job);
   },
   async "an event"({ node, name, schema, attempt }) {

@@ -87,15 +87,18 @@ test("a workflow is shown with its timeline, and gets a signal", async () => {
   const Approval = defineSignal("approval", { schema: z.boolean() });
   const Cancel = defineSignal("cancel", { schema: z.null() });
   const orders = await node.open(Orders);
-  const fulfilling = orders.work(async (item, run) => {
-    run.log("charging for", { item });
-    await run.step("charge", () => new Map([["cents", 499]]));
-    const mail = () => Promise.reject("no such mailbox"); // without a stack, which has paths
-    await run.step("mail", mail, { retry: { attempts: 1 } }).catch(() => {});
-    const signals = { approval: Approval, cancel: Cancel };
-    const { value } = await run.race("manager", signals, { timeoutMs: 300_000 });
-    return value ? `shipped the ${item}` : "refused";
-  });
+  const fulfilling = orders.work(
+    async (item, run) => {
+      run.log("charging for", { item });
+      await run.step("charge", () => new Map([["cents", 499]]));
+      const mail = () => Promise.reject("no such mailbox"); // without a stack, which has paths
+      await run.step("mail", mail, { retry: { attempts: 1 } }).catch(() => {});
+      const signals = { approval: Approval, cancel: Cancel };
+      const { value } = await run.race("manager", signals, { timeoutMs: 300_000 });
+      return value ? `shipped the ${item}` : "refused";
+    },
+    { steps: ["charge", "mail", "manager"] },
+  );
   const job = await orders.add("lamp", { id: "7", key: "ann" });
   await expect
     .poll(() => orders.get("7"), { timeout: 30_000 })
@@ -119,11 +122,14 @@ test("a workflow is shown with its timeline, and gets a signal", async () => {
 
 test("a workflow is restarted, and one whose steps were undone is not retried", async () => {
   const trips = await node.open(defineQueue("trips", { schema: z.string() }));
-  const booking = trips.work(async (city, run) => {
-    await run.step("flight", () => {}, city === "rome" ? { compensate: () => {} } : {});
-    await run.step("hotel", () => {});
-    await run.step("car", () => Promise.reject(new PermanentError("no cars left")));
-  });
+  const booking = trips.work(
+    async (city, run) => {
+      await run.step("flight", () => {}, city === "rome" ? { compensate: () => {} } : {});
+      await run.step("hotel", () => {});
+      await run.step("car", () => Promise.reject(new PermanentError("no cars left")));
+    },
+    { steps: ["flight", "hotel", "car"] },
+  );
   for (const city of ["rome", "oslo", "bern"])
     await trips.waitFor(await trips.add(city, { id: city })).catch(String);
   await booking.close();

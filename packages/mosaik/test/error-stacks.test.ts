@@ -33,7 +33,7 @@ test("a job, its attempts, its steps and its failure notice keep their stacks ou
   const Failures = defineQueue("failures", { schema: failureNoticeSchema });
   const [mails, failures] = [await node.open(Mails), await node.open(Failures)];
   await mails.sendFailuresTo(Failures);
-  mails.work((_, run) => run.step("send", fail));
+  mails.work((_, run) => run.step("send", fail), { steps: ["send"] });
   const { id } = await mails.add("ann", { id: "ann" });
   await expect(mails.waitFor(id)).rejects.toMatchObject({
     data: { error: expect.stringMatching(/^(?!.*\n +at ).*refused$/s) },
@@ -52,10 +52,13 @@ test("a parent gets the error of its child without stacks", async () => {
   const Parents = defineQueue("parents", { schema: z.string(), result: z.string() });
   const parents = await node.open(Parents);
   (await node.open(Mails)).work(fail);
-  parents.work(async (to, run) => {
-    const child = await run.startChild("mail", Mails, to);
-    return run.waitForChild(child).then(String, (error) => error.data.error);
-  });
+  parents.work(
+    async (to, run) => {
+      const child = await run.startChild("mail", Mails, to);
+      return run.waitForChild(child).then(String, (error) => error.data.error);
+    },
+    { steps: ["mail"] },
+  );
   expect(await parents.waitFor(await parents.add("ann"))).toBe(
     "PermanentError: no mailbox\nCaused by: Error: refused",
   );

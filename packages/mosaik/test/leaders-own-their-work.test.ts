@@ -283,13 +283,16 @@ describe("a planned hand-over of an election", () => {
     const stop = new AbortController();
     const events: string[] = [];
     const work = () =>
-      mails.work(async (sleepMs, run) => {
-        await run.sleep("pause", sleepMs);
-        await run.step("send", () => void events.push(currentLeadership() ? "step" : "stray"));
-        stop.abort();
-        await node.sleep(2_000);
-        events.push("finished");
-      });
+      mails.work(
+        async (sleepMs, run) => {
+          await run.sleep("pause", sleepMs);
+          await run.step("send", () => void events.push(currentLeadership() ? "step" : "stray"));
+          stop.abort();
+          await node.sleep(2_000);
+          events.push("finished");
+        },
+        { steps: ["pause", "send"] },
+      );
     void node.lead(
       "boss",
       ({ signal }) => {

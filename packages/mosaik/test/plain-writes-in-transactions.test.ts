@@ -76,10 +76,13 @@ describe("a write through node.open in the callback of a transaction", () => {
     const { node, counts, mails, lines } = started;
     const errors: unknown[] = [];
     const write = () => counts.set("a", 1).catch((error: unknown) => void errors.push(error));
-    mails.work(async (_value, run) => {
-      await run.step("pay", (step) => step.transaction(write));
-      await run.transaction(write);
-    });
+    mails.work(
+      async (_value, run) => {
+        await run.step("pay", (step) => step.transaction(write));
+        await run.transaction(write);
+      },
+      { steps: ["pay"] },
+    );
     lines.work("billing", (_event, run) => run.acknowledge(write), { start: "first" });
     await Promise.all([mails.add(1), lines.append(1)]);
     await node.advanceUntil(() => errors.length === 3);
@@ -329,10 +332,13 @@ describe("a nested transaction that writes", () => {
         .transaction(inner)
         .catch((error: unknown) => error)
         .then((outcome) => void outcomes.push(outcome));
-    mails.work(async (_value, run) => {
-      await run.step("pay", (step) => nest(() => step.transaction(write)));
-      await nest(() => run.transaction(write));
-    });
+    mails.work(
+      async (_value, run) => {
+        await run.step("pay", (step) => nest(() => step.transaction(write)));
+        await nest(() => run.transaction(write));
+      },
+      { steps: ["pay"] },
+    );
     lines.work("billing", (_event, run) => nest(() => run.acknowledge(write)), { start: "first" });
     await Promise.all([mails.add(1), lines.append(1)]);
     await node.advanceUntil(() => outcomes.length === 3);

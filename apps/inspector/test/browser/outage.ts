@@ -50,12 +50,15 @@ if (name === "db-1") {
 
   const orders = await node.open(defineQueue("orders", { schema }));
   const Approval = defineSignal("approval", { schema });
-  orders.work(async (_, run) => {
-    await run.step("charge", () => {
-      if (isBroken) throw new PermanentError("the card was declined");
-    });
-    await run.waitForSignal(Approval, { timeoutMs: 600_000 });
-  });
+  orders.work(
+    async (_, run) => {
+      await run.step("charge", () => {
+        if (isBroken) throw new PermanentError("the card was declined");
+      });
+      await run.waitForSignal(Approval, { timeoutMs: 600_000 });
+    },
+    { steps: ["charge", "approval"] },
+  );
   await orders.add(1, { id: "order-1" });
 
   const clicks = await node.open(defineEventLog("clicks", { schema }));

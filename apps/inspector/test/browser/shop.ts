@@ -48,7 +48,10 @@ async function chargeCard({ card, cents }: z.infer<typeof Order>, run: JobRun) {
   throw new Error("the card could not be charged", { cause: post("10.0.4.12:443") });
 }
 
-async function fulfil(order: z.infer<typeof Order>, run: JobRun): Promise<void> {
+async function fulfil(
+  order: z.infer<typeof Order>,
+  run: JobRun<"reserve" | "charge" | "mail" | "cooling-off" | "label" | "approval" | "ship">,
+): Promise<void> {
   await run.step("reserve", () => sleep(150, { warehouse: "Leipzig" }), {
     compensate: () => sleep(200),
   });
@@ -100,17 +103,23 @@ const join = (role: string, name: string) =>
 
 for (const name of ["worker-1", "worker-2"]) {
   const node = await join("worker", name);
-  (await node.open(Orders)).work(fulfil, { concurrency: 4 });
+  (await node.open(Orders)).work(fulfil, {
+    steps: ["reserve", "charge", "mail", "cooling-off", "label", "approval", "ship"],
+    concurrency: 4,
+  });
   (await node.open(Mails)).work(sendMail, { concurrency: 8 });
   (await node.open(Imports)).work(importRow, { concurrency: 256 });
-  (await node.open(Labels)).work(async (items, run) => {
-    await run.step("weigh", () => run.log("weighing"));
-    await run.step("book", () => {
-      if (items === "anvil" && broken.has("carrier"))
-        throw new PermanentError("no carrier takes 80 kg");
-    });
-    return sleep(600, `a label for the ${items}`);
-  });
+  (await node.open(Labels)).work(
+    async (items, run) => {
+      await run.step("weigh", () => run.log("weighing"));
+      await run.step("book", () => {
+        if (items === "anvil" && broken.has("carrier"))
+          throw new PermanentError("no carrier takes 80 kg");
+      });
+      return sleep(600, `a label for the ${items}`);
+    },
+    { steps: ["weigh", "book"] },
+  );
   (await node.open(Webhooks)).work((url) => {
     if (url.includes("partner")) throw new Error(`${url} answered 503 Service Unavailable`);
   });

@@ -322,10 +322,13 @@ it("a move discards only what its dialog has promised, and a retried event is re
 
 it("a cancelled workflow waits for no signal, even before a worker has undone its steps", async () => {
   const trips = await worker.open(defineQueue("trips", { schema: v.string() }));
-  const booking = trips.work(async (_, run) => {
-    await run.step("book", () => {}, { compensate: () => {} });
-    await run.waitForSignal(defineSignal("paid", { schema: v.boolean() }));
-  });
+  const booking = trips.work(
+    async (_, run) => {
+      await run.step("book", () => {}, { compensate: () => {} });
+      await run.waitForSignal(defineSignal("paid", { schema: v.boolean() }));
+    },
+    { steps: ["*"] },
+  );
   await trips.add("Rome", { id: "rome" });
   const page = await open("?s=queues&sel=trips&job=rome");
   await page.getByText("awaited").waitFor();

@@ -2,6 +2,8 @@ import { createNode, defineMap, defineQueue, type Node } from "mosaik";
 import { z } from "zod";
 import { concurrency, type NodePlace, pick, type Store } from "../calls.ts";
 
+const steps = ["render", "send", "record"] as const;
+
 /** The shape of every value, job and event. */
 export const mailSchema = z.object({ to: z.string(), note: z.string(), sentAtMs: z.number() });
 const Users = defineMap("users", { schema: mailSchema });
@@ -96,9 +98,9 @@ export async function openOurs(node: Node): Promise<Store> {
         async (mail, run) => {
           onStart(mail);
           if (feature !== "steps") return;
-          for (const step of ["render", "send", "record"]) await run.step(step, () => mail.to);
+          for (const step of steps) await run.step(step, () => mail.to);
         },
-        { concurrency },
+        { steps, concurrency },
       ),
     async unfinishedJobs() {
       const { waiting, delayed, running, failed } = await queue.counts();

@@ -1,7 +1,7 @@
 import { defineQueue } from "mosaik";
 import { z } from "zod";
 import { joinNetwork } from "../../data/network.ts";
-import type { Place, Workflow, WorkflowSide } from "../calls.ts";
+import { type Place, stepNames, type Workflow, type WorkflowSide } from "../calls.ts";
 
 const Orders = defineQueue("orders", { schema: z.enum(["plain", "sleeping"]) });
 
@@ -12,7 +12,7 @@ export async function openOurs(
 ): Promise<WorkflowSide> {
   const node = await joinNetwork({ secret, seeds: addresses });
   const queue = await node.open(Orders);
-  if (concurrency > 0) queue.work(workflow, { concurrency });
+  if (concurrency > 0) queue.work(workflow, { steps: [...stepNames, "cooling-off"], concurrency });
   return {
     async start(kind) {
       await queue.add(kind);

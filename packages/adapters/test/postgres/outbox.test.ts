@@ -248,7 +248,9 @@ describe("a signal", () => {
     outbox.relay(db);
     const invoices = await node.open(definition);
     const received: unknown[] = [];
-    invoices.work(async (_, run) => void received.push((await run.waitForSignal(Paid)).value));
+    invoices.work(async (_, run) => void received.push((await run.waitForSignal(Paid)).value), {
+      steps: ["paid"],
+    });
     async function commit(run: (tx: Queryable) => Promise<unknown>) {
       await db.transaction(run);
       await node.advance(1_100);
@@ -321,10 +323,13 @@ describe("a signal", () => {
   it("waits for a replacement whose predecessor is still undoing its steps", async () => {
     const { node, outbox, commit, lateSignals } = await start();
     const bills = await node.open(Bills);
-    bills.work(async (_, run) => {
-      await run.step("reserve", () => {}, { compensate: () => node.sleep(5_000) });
-      return (await run.waitForSignal(Paid)).value;
-    });
+    bills.work(
+      async (_, run) => {
+        await run.step("reserve", () => {}, { compensate: () => node.sleep(5_000) });
+        return (await run.waitForSignal(Paid)).value;
+      },
+      { steps: ["reserve", "paid"] },
+    );
     await bills.add("old", { id: "a" });
     await node.advance(1_000);
     await bills.cancel("a");

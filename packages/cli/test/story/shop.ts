@@ -110,10 +110,13 @@ export async function openShop(node: Node): Promise<void> {
     .when.ready();
   void node.schedule(names.schedule, "0 3 29 2 *", () => {}).catch(() => {});
   const trips = await node.open(defineQueue(names.queue, { schema: z.string() }));
-  await using _booking = trips.work(async (_, run) => {
-    await run.step(stepNames[0], () => {});
-    await run.step(stepNames[1], () => Promise.reject(new PermanentError("no cars are left")));
-  });
+  await using _booking = trips.work(
+    async (_, run) => {
+      await run.step(stepNames[0], () => {});
+      await run.step(stepNames[1], () => Promise.reject(new PermanentError("no cars are left")));
+    },
+    { steps: ["*"] },
+  );
   for (const id of ["trip-0", "trip-1"])
     await trips.waitFor(await trips.add("", { id })).catch(String);
 }

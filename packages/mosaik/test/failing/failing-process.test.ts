@@ -63,7 +63,9 @@ const kinds: readonly KindOfWork[] = [
   {
     kind: "workflows",
     work: async (node, handle) =>
-      (await node.open(Queue)).work((input, run) => run.step("ship", () => handle(input))),
+      (await node.open(Queue)).work((input, run) => run.step("ship", () => handle(input)), {
+        steps: ["ship"],
+      }),
     connect: connectToQueue,
   },
   {

@@ -5,7 +5,7 @@ import { createTestCluster, type TestNode } from "../../src/testing.ts";
 
 export const hourMs = 3_600_000;
 
-export type Handler = (job: string, run: JobRun, node: TestNode) => unknown;
+export type Handler = (job: string, run: JobRun<string>, node: TestNode) => unknown;
 
 export function refuse(): never {
   throw new Error("connect ECONNREFUSED");
@@ -29,7 +29,7 @@ export async function start(seed: number, options: Partial<QueueOptions<string, 
         runs.push(job);
         return handler(job, run, node);
       },
-      { concurrency },
+      { steps: ["*"], concurrency },
     );
     await cluster.advance(100);
     return { node, worker, runs };

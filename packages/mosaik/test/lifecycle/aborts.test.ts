@@ -40,12 +40,12 @@ const starts: Record<string, (node: TestNode, handle: Handler, signal: AbortSign
   job: async (node, handle) => {
     const jobs = await node.open(Jobs);
     await jobs.add(1);
-    jobs.work((_, run) => handle(run));
+    jobs.work((_, run) => handle(run), { steps: ["*"] });
   },
   step: async (node, handle) => {
     const jobs = await node.open(Jobs);
     await jobs.add(1);
-    jobs.work((_, run) => run.step("wait", handle, { timeoutMs: 10 }));
+    jobs.work((_, run) => run.step("wait", handle, { timeoutMs: 10 }), { steps: ["wait"] });
   },
   event: async (node, handle) => {
     const events = await node.open(Events);

@@ -13,8 +13,9 @@ type Forward = (item: number, run: { readonly signal: AbortSignal }) => Promise<
 const sources: Record<string, (node: TestNode, forward: Forward) => Promise<unknown>> = {
   job: async (node, forward) => (await node.open(Jobs)).work(forward),
   step: async (node, forward) =>
-    (await node.open(Jobs)).work((item, run) =>
-      run.step("send", (step) => forward(item, step), { retry }),
+    (await node.open(Jobs)).work(
+      (item, run) => run.step("send", (step) => forward(item, step), { retry }),
+      { steps: ["send"] },
     ),
   event: async (node, forward) => (await node.open(Events)).work("source", forward, { retry }),
 };

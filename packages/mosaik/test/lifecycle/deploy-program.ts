@@ -36,7 +36,7 @@ async function renderBlocking(): Promise<never> {
     if (kind === "step") return run.step("render", render, { retry });
     return kind === "blocking" ? renderBlocking() : render();
   },
-  { concurrency: 3 },
+  { steps: ["render"], concurrency: 3 },
 );
 const local = await dataNode.open(Videos);
 local.work(render);

@@ -45,7 +45,9 @@ test.for([
     expect(endSignal ?? code).toBe(end);
     // The job of the worker's own data node has died with it, so only the log shows that it has not failed.
     expect(output).not.toContain("failed");
-    videos.work((kind, run) => (kind === "step" ? run.step("render", () => {}) : undefined));
+    videos.work((kind, run) => (kind === "step" ? run.step("render", () => {}) : undefined), {
+      steps: ["render"],
+    });
     for (const id of kinds) {
       await videos.waitFor(id);
       expect(await videos.get(id)).toMatchObject({ attempt: 1, failures: 0, losses: 0 });

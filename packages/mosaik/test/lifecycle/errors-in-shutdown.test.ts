@@ -44,17 +44,21 @@ const kinds: Record<
   { work(node: Node, handle: Handle): unknown; add(node: Node, count: number): unknown }
 > = {
   job: {
-    work: async (node, handle) => (await node.open(Jobs)).work((n, run) => handle(run, n)),
+    work: async (node, handle) =>
+      (await node.open(Jobs)).work((n, run) => handle(run, n), { steps: ["*"] }),
     add: async (node, count) => {
       for (const n of upTo(count)) await (await node.open(Jobs)).add(n, { retry });
     },
   },
   step: {
     work: async (node, handle) =>
-      (await node.open(Jobs)).work(async (n, run) => {
-        await run.step("fetch", () => {});
-        await run.step("render", (step) => handle(step, n), { retry });
-      }),
+      (await node.open(Jobs)).work(
+        async (n, run) => {
+          await run.step("fetch", () => {});
+          await run.step("render", (step) => handle(step, n), { retry });
+        },
+        { steps: ["fetch", "render"] },
+      ),
     add: async (node, count) => {
       for (const n of upTo(count)) await (await node.open(Jobs)).add(n);
     },
@@ -188,10 +192,13 @@ describe.each(Object.entries(kinds))("while a node drains, the worker of a %s", 
 it("a step that works again keeps its worker going, although no workflow ends", () =>
   inScene(async ({ cluster, node, other }) => {
     const { callsOf, handle } = failing((piece) => piece % 2 === 1 && callsOf(piece) === 1);
-    (await node.open(Jobs)).work(async (n, run) => {
-      await run.step("render", (step) => handle(step, n));
-      await run.sleep("until tomorrow", 86_400_000);
-    });
+    (await node.open(Jobs)).work(
+      async (n, run) => {
+        await run.step("render", (step) => handle(step, n));
+        await run.sleep("until tomorrow", 86_400_000);
+      },
+      { steps: ["render", "until tomorrow"] },
+    );
     await cluster.world.sleep(500);
     await Promise.all([node.close(), kinds["step"]?.add(other, 10)]);
     expect(upTo(10).map(callsOf)).toEqual([2, 1, 2, 1, 2, 1, 2, 1, 2, 1]);
@@ -200,11 +207,13 @@ it("a step that works again keeps its worker going, although no workflow ends", 
 it("a step does not run after its third throw, even while another step keeps its run going", () =>
   inScene(async ({ cluster, node, other }) => {
     const { calls, handle } = failing();
-    (await node.open(Jobs)).work((n, run) =>
-      Promise.all([
-        run.step("upload", () => cluster.world.sleep(8_000)),
-        run.step("render", (step) => handle(step, n)),
-      ]),
+    (await node.open(Jobs)).work(
+      (n, run) =>
+        Promise.all([
+          run.step("upload", () => cluster.world.sleep(8_000)),
+          run.step("render", (step) => handle(step, n)),
+        ]),
+      { steps: ["upload", "render"] },
     );
     await cluster.world.sleep(500);
     await Promise.all([node.close(), kinds["step"]?.add(other, 1)]);
@@ -236,14 +245,15 @@ describe("if a handler closes its own node", () => {
           await cluster.world.sleep(2_000);
           throw new Error("the compiler has failed");
         };
-        (await node.open(Jobs)).work((_, run) =>
-          kind === "job" ? build() : run.step("build", build, twice),
+        (await node.open(Jobs)).work(
+          (_, run) => (kind === "job" ? build() : run.step("build", build, twice)),
+          { steps: ["build"] },
         );
         await cluster.until(() => node.closing.aborted);
         await node.close();
       }
       // The failure of a step reaches its handler in the next replay.
-      jobs.work((_, run) => run.step("build", () => {}));
+      jobs.work((_, run) => run.step("build", () => {}), { steps: ["build"] });
       await expect(jobs.waitFor(job)).rejects.toMatchObject({ code: "JOB_FAILED" });
     }),
   );
@@ -275,7 +285,7 @@ describe("if SIGTERM is left to another listener", () => {
   it("a worker that stops for its errors stays stopped, and says why", () =>
     inScene(async ({ cluster, node, other }) => {
       const { calls, handle } = failing();
-      const worker = (await node.open(Jobs)).work((n, run) => handle(run, n));
+      const worker = (await node.open(Jobs)).work((n, run) => handle(run, n), { steps: ["*"] });
       node["~termination"].noteLeftSignal();
       await kinds["job"]?.add(other, 5);
       await cluster.world.sleep(130_000);
@@ -344,6 +354,7 @@ it("a job or a step that exceeds its timeoutMs during a shutdown has failed", ()
     const limits = { retry, timeoutMs: 1_000 };
     const slow = () => cluster.world.sleep(2_000);
     (await node.open(Jobs)).work((n, run) => (n === 1 ? slow() : run.step("slow", slow, limits)), {
+      steps: ["slow"],
       concurrency: 2,
     });
     const jobs = await other.open(Jobs);

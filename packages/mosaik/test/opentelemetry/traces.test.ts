@@ -403,12 +403,15 @@ describe("a job", () => {
     traced(async ({ api, worker, span, tree, named }) => {
       const mails = await api.open(Mails);
       const job = await span("request", () => mails.add("ann"));
-      (await worker.open(Mails)).work(async (to, run) => {
-        await run.step("render", () => span("template"));
-        await run.step(`send:${to}`, ({ attempt }) => {
-          if (attempt === 1) throw new TypeError("no connection");
-        });
-      });
+      (await worker.open(Mails)).work(
+        async (to, run) => {
+          await run.step("render", () => span("template"));
+          await run.step(`send:${to}`, ({ attempt }) => {
+            if (attempt === 1) throw new TypeError("no connection");
+          });
+        },
+        { steps: ["render", "send:*"] },
+      );
       await mails.waitFor(job);
       expect(tree()).toEqual([
         "request",

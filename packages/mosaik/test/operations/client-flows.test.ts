@@ -19,9 +19,12 @@ test("each node reports what it adds, what it takes, and which data node it uses
 }, async () => {
   await using cluster = await createTestCluster();
   const [web, worker] = [await cluster.addNode(), await cluster.addNode()];
-  const working = (await worker.open(Orders)).work(async (item, run) => {
-    await run.startChild("label", Labels, item);
-  });
+  const working = (await worker.open(Orders)).work(
+    async (item, run) => {
+      await run.startChild("label", Labels, item);
+    },
+    { steps: ["label"] },
+  );
   (await worker.open(Payments)).work("billing", () => {});
   await cluster.advance(1_000);
   const orders = await web.open(Orders);

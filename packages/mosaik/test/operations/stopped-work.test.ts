@@ -5,6 +5,7 @@ import { z } from "zod";
 import {
   createLogger,
   defineEventLog,
+  defineMap,
   defineQueue,
   defineView,
   PermanentError,
@@ -52,10 +53,13 @@ test("a failed attempt of a step counts, and its job shows the error until the s
   const charge = () => {
     if (++calls <= 2) throw new Error("wrong API key");
   };
-  queue.work(async (_, run) => {
-    await run.step("charge", charge, { retry: { backoffMs: minute }, compensate: () => {} });
-    await run.sleep("trial", 60 * minute);
-  });
+  queue.work(
+    async (_, run) => {
+      await run.step("charge", charge, { retry: { backoffMs: minute }, compensate: () => {} });
+      await run.sleep("trial", 60 * minute);
+    },
+    { steps: ["charge", "trial"] },
+  );
   const { id } = await queue.add(1);
   await node.advance(1_000);
   expect((await queue.get(id))?.error).toContain("wrong API key");
@@ -89,6 +93,50 @@ test("a worker logs once that its hanging handler holds up a backlog, and a paus
   await queue.pause();
   await untilChecked(node);
   expect(await metricOf(node, "mosaik_node_problems")).toEqual({ "worker.stalled": 0 });
+});
+
+test("a workflow that is stalled outside its steps is reported without a backlog, and a long step is not", async () => {
+  const warnings: unknown[] = [];
+  const log = createLogger((level, _name, message, facts) => {
+    if (level === "warn") warnings.push({ message, ...facts });
+  });
+  await using node = await createTestNode({ log });
+  const [exports, imports] = [await openQueue(node, "exports"), await openQueue(node, "imports")];
+  const Counts = defineMap("counts", { schema: z.number() });
+  await node.open(Counts);
+  // This stands for a limiter whose permit a sleeping job has taken along.
+  exports.work(
+    async (_, run) => {
+      await run.step("start", () => {});
+      await node.sleep(7 * minute);
+      await run.sleep("ready", 60 * minute);
+    },
+    { steps: ["start", "ready"] },
+  );
+  imports.work(
+    async (rounds, run) => {
+      if (rounds === 0) await run.step("load", () => node.sleep(60 * minute));
+      for (let round = 0; round < rounds; round++) {
+        await run.step(`count:${round}`, (step) =>
+          step.transaction((tx) => tx.open(Counts).set("round", round)),
+        );
+        await node.sleep(minute);
+      }
+    },
+    { steps: ["load", "count:*"], concurrency: 2 },
+  );
+  await exports.add(0, { id: "stalled" });
+  await imports.addMany([{ value: 0 }, { value: 10 }]);
+  const problemsAfter = async (minutes: number) => {
+    for (let check = 0; check < 12 * minutes; check++) await node.advance(5_000);
+    return node.status.value.problems.map(({ name }) => name);
+  };
+  expect(await problemsAfter(4.5)).toEqual([]);
+  expect(await problemsAfter(1)).toEqual(["worker.stalled"]);
+  expect(await problemsAfter(2)).toEqual([]);
+  expect(warnings).toEqual([
+    { message: expect.stringContaining("limiter around a wait"), queue: "exports", id: "stalled" },
+  ]);
 });
 
 test("a handler that holds up its key is found behind hundreds that hold up nothing", {

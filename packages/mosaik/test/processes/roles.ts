@@ -148,16 +148,19 @@ export const roles = {
   },
 
   async workflowWorker(node, tell) {
-    (await patiently(() => node.open(Jobs))).work(async (_number, run) => {
-      const startedBy = await run.step("first", () => {
-        tell("first");
-        return node.peer;
-      });
-      await run.step("second", async () => {
-        await hangIfDoomed(node, tell);
-        tell(`second, after the first step of ${startedBy}`);
-      });
-    });
+    (await patiently(() => node.open(Jobs))).work(
+      async (_number, run) => {
+        const startedBy = await run.step("first", () => {
+          tell("first");
+          return node.peer;
+        });
+        await run.step("second", async () => {
+          await hangIfDoomed(node, tell);
+          tell(`second, after the first step of ${startedBy}`);
+        });
+      },
+      { steps: ["first", "second"] },
+    );
   },
 
   candidate(node) {

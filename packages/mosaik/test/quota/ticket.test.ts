@@ -133,14 +133,16 @@ test.each(["plain", "transactional"])(
     withTenant(async (tenant, db, scene) => {
       const ran: string[] = [];
       const work = async (node: SceneNode, name: string) =>
-        (await node.open(Emails)).work((_, run) =>
-          repeat(5, (at) =>
-            run.step(`${at}`, (step) => {
-              ran.push(name + at);
-              const output = "x".repeat(100_000);
-              return kind === "plain" ? output : step.transaction(() => output);
-            }),
-          ),
+        (await node.open(Emails)).work(
+          (_, run) =>
+            repeat(5, (at) =>
+              run.step(`${at}`, (step) => {
+                ran.push(name + at);
+                const output = "x".repeat(100_000);
+                return kind === "plain" ? output : step.transaction(() => output);
+              }),
+            ),
+          { steps: ["*"] },
         );
       await work(tenant, "tenant ");
       const queue = await db.open(Emails);

@@ -213,11 +213,14 @@ describe("a queue", () => {
     withDataNode(async ({ db, client }) => {
       const web = await (await client("add:queue:emails")).open(Emails);
       const worker = await (await client("work:queue:emails")).open(Emails);
-      worker.work(async (to, run) => {
-        await run.step("render", (step) => step.transaction(() => {}));
-        await run.sleep("pause", 10);
-        return `sent to ${to}`;
-      });
+      worker.work(
+        async (to, run) => {
+          await run.step("render", (step) => step.transaction(() => {}));
+          await run.sleep("pause", 10);
+          return `sent to ${to}`;
+        },
+        { steps: ["render", "pause"] },
+      );
       await web.add("ann", { id: "welcome" });
       expect(await (await db.open(Emails)).waitFor("welcome")).toBe("sent to ann");
 
@@ -297,10 +300,13 @@ describe("a queue", () => {
       const Texts = defineQueue("texts", { schema: z.string(), result: z.string() });
       (await db.open(Texts)).work((to) => `texted ${to}`);
       const worker = await client("work:queue:emails", "add:queue:texts");
-      (await worker.open(Emails)).work(async (to, run) => {
-        const refused = await missing(run.startChild("again", Emails, to));
-        return `${refused}, ${await run.waitForChild(await run.startChild("text", Texts, to))}`;
-      });
+      (await worker.open(Emails)).work(
+        async (to, run) => {
+          const refused = await missing(run.startChild("again", Emails, to));
+          return `${refused}, ${await run.waitForChild(await run.startChild("text", Texts, to))}`;
+        },
+        { steps: ["again", "text"] },
+      );
       const emails = await db.open(Emails);
       expect(await emails.waitFor(await emails.add("ann"))).toBe("add:queue:emails, texted ann");
     }));

@@ -560,7 +560,10 @@ describe("a move refuses", () => {
     const spaces = await twoSpaces();
     const parents = await spaces.node.open(defineQueue("parents", { schema }));
     const mails = await spaces.node.open(Mails);
-    parents.work(async (_value, run) => run.waitForChild(await run.startChild("mail", Mails, "x")));
+    parents.work(
+      async (_value, run) => run.waitForChild(await run.startChild("mail", Mails, "x")),
+      { steps: ["mail"] },
+    );
     const id = await parents.add("a");
     await spaces.cluster.advance(5_000);
     for (const name of ["parents", "mails"])

@@ -241,8 +241,10 @@ describe("across spaces", () => {
     const { node } = await twoSpaces();
     const parents = await node.open(defineQueue("orders", { schema }));
     const Children = defineQueue("clicks", { schema, space });
-    parents.work((_value, run) =>
-      run.startChild("count", Children, "x").catch((error: Error) => error.message),
+    parents.work(
+      (_value, run) =>
+        run.startChild("count", Children, "x").catch((error: Error) => error.message),
+      { steps: ["count"] },
     );
     expect(await parents.waitFor(await parents.add("a"))).toEqual(refusal.message);
     expect(await placesIn(node)).toEqual(["orders in default"]);

@@ -16,14 +16,17 @@ test("after seven days a declined job is a dead letter with its steps in effect,
   const unreadable = await node.open(defineQueue("orders", { schema: z.number() }));
   const effects: string[] = [];
   const deploy = () =>
-    orders.work(async (_, run) => {
-      await run.step("reserve", () => void effects.push("reserve"), {
-        compensate: () => void effects.push("release"),
-      });
-      await run.startChild("parcel", Parcels, null);
-      const payment = await run.waitForSignal(Paid, { timeoutMs: dayMs });
-      return payment.timedOut ? "unpaid" : "shipped";
-    });
+    orders.work(
+      async (_, run) => {
+        await run.step("reserve", () => void effects.push("reserve"), {
+          compensate: () => void effects.push("release"),
+        });
+        await run.startChild("parcel", Parcels, null);
+        const payment = await run.waitForSignal(Paid, { timeoutMs: dayMs });
+        return payment.timedOut ? "unpaid" : "shipped";
+      },
+      { steps: ["reserve", "parcel", "paid"] },
+    );
   const good = deploy();
   await orders.add("lamp", { id: "7" });
   await node.advance(1_000);
@@ -52,14 +55,17 @@ async function declineOrder(node: TestNode) {
   const orders = await node.open(defineQueue("orders", { schema: z.string() }));
   const effects: string[] = [];
   const deploy = () =>
-    orders.work(async (item, run) => {
-      await run.step("charge", () => void effects.push(`charge ${item}`), {
-        compensate: () => void effects.push(`refund ${item}`),
-      });
-      await run.startChild("parcel", Parcels, null);
-      await run.sleep("pack", 60_000);
-      effects.push(`ship ${item}`);
-    });
+    orders.work(
+      async (item, run) => {
+        await run.step("charge", () => void effects.push(`charge ${item}`), {
+          compensate: () => void effects.push(`refund ${item}`),
+        });
+        await run.startChild("parcel", Parcels, null);
+        await run.sleep("pack", 60_000);
+        effects.push(`ship ${item}`);
+      },
+      { steps: ["charge", "parcel", "pack"] },
+    );
   const good = deploy();
   await orders.add("lamp", { id: "7" });
   await node.advance(1_000);

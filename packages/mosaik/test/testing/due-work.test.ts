@@ -62,10 +62,13 @@ describe.each(networks)("with %j, no skip passes over", (network) => {
     const node = await cluster.addNode();
     const mails = await node.open(Mails);
     const attempts = stopwatch(node);
-    mails.work(async (_, run) => {
-      for (const ms of [2_500, 7_750, 90_000]) await run.sleep(`for ${ms}`, ms);
-      await run.step("send", attempts.failing(5));
-    });
+    mails.work(
+      async (_, run) => {
+        for (const ms of [2_500, 7_750, 90_000]) await run.sleep(`for ${ms}`, ms);
+        await run.step("send", attempts.failing(5));
+      },
+      { steps: ["for *", "send"] },
+    );
     await mails.add(1);
     await cluster.advance(hourMs);
     attempts.expect(6, 170);

@@ -48,15 +48,18 @@ describe("time", () => {
     const told = explanations();
     await using node = await createTestNode();
     const reports = await node.open(Reports);
-    reports.work(async (_, run) => {
-      const month = run.sleep("month", 30 * day);
-      await realSleep(10);
-      const first = await run.step("first", () => realSleep(10, node.now()));
-      await month;
-      return [first, await run.step("last", () => node.now())].map((at) =>
-        Math.floor((at - start) / minute),
-      );
-    });
+    reports.work(
+      async (_, run) => {
+        const month = run.sleep("month", 30 * day);
+        await realSleep(10);
+        const first = await run.step("first", () => realSleep(10, node.now()));
+        await month;
+        return [first, await run.step("last", () => node.now())].map((at) =>
+          Math.floor((at - start) / minute),
+        );
+      },
+      { steps: ["month", "first", "last"] },
+    );
     expect(await reports.waitFor(await reports.add("sales"))).toEqual([0, 30 * 24 * 60]);
     expect(told).toEqual([]);
   });
@@ -65,11 +68,14 @@ describe("time", () => {
     const Add = defineSignal("add", { schema: z.string() });
     await using node = await createTestNode();
     const reports = await node.open(Reports);
-    reports.work(async (_, run) => {
-      for (const name of ["a", "b"]) await run.step(name, () => {});
-      await run.sleep("pause", minute);
-      await Promise.race([run.waitForSignal(Add), run.sleep("limit", minute)]);
-    });
+    reports.work(
+      async (_, run) => {
+        for (const name of ["a", "b"]) await run.step(name, () => {});
+        await run.sleep("pause", minute);
+        await Promise.race([run.waitForSignal(Add), run.sleep("limit", minute)]);
+      },
+      { steps: ["*"] },
+    );
     await expect(reports.waitFor(await reports.add("sales"))).rejects.toMatchObject({
       code: "JOB_FAILED",
       message: expect.stringContaining("run.race()"),
@@ -81,13 +87,16 @@ describe("time", () => {
     const Done = defineSignal("done", { schema: z.string() });
     await using node = await createTestNode();
     const reports = await node.open(Reports);
-    reports.work(async (_, run) => {
-      for (let round = 0; ; round++) {
-        const { winner } = await run.race(`race ${round}`, { add: Add, done: Done });
-        if (winner === "done") return round;
-        await run.sleep(`pause ${round}`, minute);
-      }
-    });
+    reports.work(
+      async (_, run) => {
+        for (let round = 0; ; round++) {
+          const { winner } = await run.race(`race ${round}`, { add: Add, done: Done });
+          if (winner === "done") return round;
+          await run.sleep(`pause ${round}`, minute);
+        }
+      },
+      { steps: ["race *", "pause *"] },
+    );
     const job = await reports.add("sales");
     await node.advance(0);
     await reports.signal(job.id, Add, "row");
@@ -406,7 +415,9 @@ test("by default a job and a step outlast an outage of an hour, and continue wit
   const request = () => {
     if (node.now() < endMs) throw new Error("503");
   };
-  calls.work((isStep, run) => (isStep ? run.step("request", request) : request()));
+  calls.work((isStep, run) => (isStep ? run.step("request", request) : request()), {
+    steps: ["request"],
+  });
   await calls.addMany([{ value: false }, { value: true }]);
   await node.advance(3_600_000 + 121_000);
   expect(await calls.counts()).toMatchObject({ completed: 2 });

@@ -163,7 +163,9 @@ describe("a later definition", () => {
       const define = (jobs: number) => defineQueue("children", { schema, retain: { jobs } });
       await node.open(define(5));
       const parents = await node.open(defineQueue("parents", { schema }));
-      parents.work(async (jobs, run) => void (await run.startChild("child", define(jobs), 1)));
+      parents.work(async (jobs, run) => void (await run.startChild("child", define(jobs), 1)), {
+        steps: ["child"],
+      });
       for (const jobs of [1, 9]) await parents.waitFor(await parents.add(jobs));
       await cluster.sleep(1_000);
       expect(await settingsOf("children")).toMatchObject({ "retain.jobs": "9" });
@@ -179,7 +181,9 @@ describe("a new collection gets its bounds", () => {
     withNode(async ({ node, settingsOf }) => {
       const define = (name: string) => defineQueue(name, { schema, retain: { jobs: 7 } });
       const parents = await node.open(defineQueue("parents", { schema }));
-      parents.work(async (_, run) => void (await run.startChild("child", define("children"), 1)));
+      parents.work(async (_, run) => void (await run.startChild("child", define("children"), 1)), {
+        steps: ["child"],
+      });
       await parents.waitFor(await parents.add(1));
       await define("ticks").createHandle(node.data.client).schedule("tick", "0 0 * * *", 1);
       expect(await settingsOf("children")).toMatchObject({ "retain.jobs": "7" });

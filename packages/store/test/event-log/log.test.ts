@@ -93,7 +93,7 @@ describe("appending", () => {
           );
           await run.step("ship", () => {});
         },
-        { replayEveryStep: true },
+        { steps: ["pay", "ship"], replayEveryStep: true },
       );
       await queue.waitFor(await queue.add(7));
       expect(await valuesOf(log)).toEqual([7]);

@@ -230,18 +230,21 @@ async function useWorkflows({ node, cluster }: Stage): Promise<void> {
   const Paid = defineSignal("paid", { schema });
   await node.open(Stock);
   const orders = await node.open(Orders);
-  const worker = orders.work(async (items, run) => {
-    if (items === 0) return;
-    await run.step(
-      "reserve",
-      (step) => step.transaction((tx) => tx.open(Stock).set("reserved", items)),
-      { compensate: () => {} },
-    );
-    await run.waitForChild(await run.startChild("label", Orders, 0));
-    await run.waitForSignal(Paid, { name: "deposit" });
-    await run.waitForSignal(Paid, { name: "rest" });
-    throw new PermanentError("sold out");
-  });
+  const worker = orders.work(
+    async (items, run) => {
+      if (items === 0) return;
+      await run.step(
+        "reserve",
+        (step) => step.transaction((tx) => tx.open(Stock).set("reserved", items)),
+        { compensate: () => {} },
+      );
+      await run.waitForChild(await run.startChild("label", Orders, 0));
+      await run.waitForSignal(Paid, { name: "deposit" });
+      await run.waitForSignal(Paid, { name: "rest" });
+      throw new PermanentError("sold out");
+    },
+    { steps: ["reserve", "label", "deposit", "rest"] },
+  );
   await orders.signalOrAdd("order", Paid, 1, { value: 1 });
   await cluster.sleep(300);
   await orders.signal("order", Paid, 2);
@@ -266,7 +269,7 @@ async function failBesideBusyWorker({ node, cluster }: Stage): Promise<void> {
       if (job === 0) return;
       return job === 1 ? refuse() : run.step("charge", refuse);
     },
-    { concurrency: 16 },
+    { steps: ["charge"], concurrency: 16 },
   );
   for (const waitMs of [100, 600]) {
     await queue.addMany([1, 2].map((value) => ({ value, totalTimeoutMs: 600 })));

@@ -106,7 +106,9 @@ export const outbox: Subject<readonly string[]> = {
     const [order, reminder] = await Promise.all([orders.get("order"), orders.get("reminder")]);
     assert.deepEqual([order?.key, order?.priority, order?.value], ["bob", 4, sample(2)]);
     assert.deepEqual([reminder?.state, reminder?.value], ["delayed", sample(3)]);
-    await using _worker = orders.work(async (_, run) => (await run.waitForSignal(Paid)).value);
+    await using _worker = orders.work(async (_, run) => (await run.waitForSignal(Paid)).value, {
+      steps: [Paid.name],
+    });
     assert.equal(await orders.waitFor("order"), 1_999n);
   },
 };

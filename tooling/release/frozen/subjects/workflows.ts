@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { defineQueue, defineSignal, type JobHandler } from "mosaik";
+import { defineQueue, defineSignal, type JobHandler, type JobWorker } from "mosaik";
 import { z } from "zod";
 import { assertAsWritten } from "../facts.ts";
 import { sample } from "../samples.ts";
@@ -12,6 +12,7 @@ const Wait = z.enum(["hour", "decades", "signal", "child"]);
 type Wait = z.infer<typeof Wait>;
 
 const Approval = defineSignal("approval", { schema: z.string() });
+const steps = ["first", "nap", "hibernate", "approval", "child", "last"] as const;
 /** After this time, a worker has dropped the handlers that wait. Nothing shows when it has. */
 const handlersDroppedMs = 11_000;
 
@@ -24,7 +25,7 @@ async function open({ client, part }: Place) {
   const Workflows = defineQueue(`${part}.workflows`, { schema: Wait, ...keptForDecades });
   /** The steps and compensations that have run, as opposed to being replayed. */
   const effects: string[] = [];
-  const handler: JobHandler<Wait, unknown> = async (wait, run) => {
+  const handler: JobHandler<Wait, unknown, (typeof steps)[number]> = async (wait, run) => {
     const first = await run.step(
       "first",
       () => {
@@ -43,7 +44,17 @@ async function open({ client, part }: Place) {
     return { first, received };
   };
   const [queue, children] = await Promise.all([client.open(Workflows), client.open(Children)]);
-  return { queue, children, handler, effects };
+  const work = (): JobWorker => {
+    const concurrency = Wait.options.length;
+    // COMPAT(9b0124bb5): it refuses the option `steps`.
+    try {
+      return queue.work(handler, { steps, concurrency });
+    } catch (error) {
+      if (!(error instanceof TypeError)) throw error;
+      return queue.work(handler as JobHandler<Wait, unknown>, { concurrency });
+    }
+  };
+  return { queue, children, work, effects };
 }
 
 /** The jobs and their steps. It leaves out the job that sleeps for an hour, whose state depends on the clock. */
@@ -58,8 +69,8 @@ async function observe(place: Place): Promise<unknown> {
 
 export const workflows: Subject<unknown> = {
   async write(place) {
-    const { queue, handler } = await open(place);
-    const worker = queue.work(handler, { concurrency: Wait.options.length });
+    const { queue, work } = await open(place);
+    const worker = work();
     await queue.addMany(Wait.options.map((wait) => ({ id: wait, value: wait })));
     await until("all workflows to sleep", async () => {
       return (await queue.counts()).sleeping === Wait.options.length;
@@ -76,8 +87,8 @@ export const workflows: Subject<unknown> = {
   },
 
   async resume(place) {
-    const { queue, children, handler, effects } = await open(place);
-    await using _worker = queue.work(handler, { concurrency: Wait.options.length });
+    const { queue, children, work, effects } = await open(place);
+    await using _worker = work();
     await using _childWorker = children.work((value) => `did ${value}`);
     await queue.signal("signal", Approval, "sent after");
     await queue.cancel("decades");

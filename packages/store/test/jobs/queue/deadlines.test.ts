@@ -30,12 +30,12 @@ it("a job fails at its deadline without a worker, counted from when it is due", 
     );
   }));
 
-it.each<[string, (run: JobRun) => unknown]>([
+it.each<[string, (run: JobRun<string>) => unknown]>([
   ["delayed", () => Promise.reject(new Error("down"))],
   ["sleeping", (run) => run.sleep("nap", 60_000)],
 ])("the deadline also ends a job that is %s", (state, handler) =>
   withQueue({ totalTimeoutMs: 5_000 }, async (queue, cluster) => {
-    queue.work((_, run) => handler(run));
+    queue.work((_, run) => handler(run), { steps: ["*"] });
     const waiting = queue.waitFor(await queue.add(1));
     await expect(cluster.within(5_100, waiting)).rejects.toThrow(`and was ${state}`);
   }),
@@ -63,10 +63,13 @@ it("at its deadline a workflow cancels its children, and undoes its steps howeve
       await cluster.sleep(10_000);
       isRefunded = true;
     };
-    queue.work(async (_, run) => {
-      await run.step("charge", () => 1, { compensate });
-      await run.waitForChild(await run.startChild("label", Labels, "lamp", { id: "label" }));
-    });
+    queue.work(
+      async (_, run) => {
+        await run.step("charge", () => 1, { compensate });
+        await run.waitForChild(await run.startChild("label", Labels, "lamp", { id: "label" }));
+      },
+      { steps: ["charge", "label"] },
+    );
     await expect(queue.waitFor(await queue.add(1))).rejects.toThrow("totalTimeoutMs of 1000 ms");
     expect([isRefunded, (await labels.get("label"))?.state]).toEqual([true, "cancelled"]);
   }));
@@ -74,7 +77,9 @@ it("at its deadline a workflow cancels its children, and undoes its steps howeve
 it("a child and a scheduled job get the deadline of their definition", { tags: "slow" }, () =>
   withQueue({}, async (queue, cluster) => {
     const Labels = defineQueue("labels", { schema: z.string(), totalTimeoutMs: 1_000 });
-    queue.work(async (_, run) => run.waitForChild(await run.startChild("label", Labels, "lamp")));
+    queue.work(async (_, run) => run.waitForChild(await run.startChild("label", Labels, "lamp")), {
+      steps: ["label"],
+    });
     await expect(queue.waitFor(await queue.add(1))).rejects.toThrow("totalTimeoutMs of 1000 ms");
     const labels = await (await cluster.client()).open(Labels);
     await labels.schedule("often", { everyMs: 60_000 }, "desk");

@@ -90,8 +90,10 @@ describe("the duplicate window", () => {
       const children = await (await cluster.client()).open(Children);
       children.work(echo);
       await run(children, 1, "child");
-      queue.work(async (n, run) =>
-        run.waitForChild(await run.startChild("only", Children, n, { id: "child" })),
+      queue.work(
+        async (n, run) =>
+          run.waitForChild(await run.startChild("only", Children, n, { id: "child" })),
+        { steps: ["only"] },
       );
       expect(await cluster.within(1_000, queue.waitFor(await queue.add(2)))).toBe(2);
     }));
@@ -101,8 +103,10 @@ describe("the duplicate window", () => {
       const Children = defineQueue("children", { schema: z.number(), ...forgetful });
       let runs = 0;
       (await (await cluster.client()).open(Children)).work(() => echo(runs++ - 1));
-      queue.work(async (n, run) =>
-        run.waitForChild(await run.startChild("only", Children, n, { id: "child" })),
+      queue.work(
+        async (n, run) =>
+          run.waitForChild(await run.startChild("only", Children, n, { id: "child" })),
+        { steps: ["only"] },
       );
       await run(queue, 1, "parent");
       expect(await queue.retry("parent")).toBe(true);

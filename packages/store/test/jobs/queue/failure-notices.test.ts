@@ -44,7 +44,9 @@ test("a workflow has one notice, which is handled after its compensations", () =
     await queue.sendFailuresTo(Failures);
     (await (await cluster.client()).open(Failures)).work(() => effects.push("notice"));
     const compensate = () => cluster.sleep(1_000).then(() => void effects.push("refund"));
-    queue.work((_, run) => run.step("charge", () => 1, { compensate }).then(fail));
+    queue.work((_, run) => run.step("charge", () => 1, { compensate }).then(fail), {
+      steps: ["charge"],
+    });
     await queue.add(1);
     await cluster.sleep(5_000);
     expect(effects).toEqual(["refund", "notice"]);

@@ -77,7 +77,7 @@ it("following ends with its signal or with return(), and fails if the job is rem
     expect(() => queue.follow("")).toThrow(RangeError);
   }));
 
-it.each<[string, (run: JobRun) => unknown]>([
+it.each<[string, (run: JobRun<string>) => unknown]>([
   ["sleeping", (run) => run.waitForSignal(Card)],
   ["completed", () => "result"],
   ["delayed", () => Promise.reject(new Error("again"))],
@@ -87,10 +87,13 @@ it.each<[string, (run: JobRun) => unknown]>([
   { tags: "slow" },
   (state, end) =>
     withQueue({ retry: { backoffMs: 600_000 } }, async (queue, cluster) => {
-      queue.work((_, run) => {
-        run.progress("please update your card");
-        return end(run);
-      });
+      queue.work(
+        (_, run) => {
+          run.progress("please update your card");
+          return end(run);
+        },
+        { steps: ["*"] },
+      );
       const { id } = await queue.add(1);
       await cluster.sleep(60_000);
       expect(await queue.get(id)).toMatchObject({ state, progress: "please update your card" });
@@ -102,14 +105,17 @@ it(
   { tags: "slow" },
   () =>
     withQueue({}, async (queue, cluster) => {
-      queue.work(async (_, run) => {
-        for (const day of [1, 3, 5]) {
-          run.progress(day);
-          await cluster.sleep(100);
-          await run.step(`remind:${day}`, () => run.progress(day + 1));
-          await run.sleep(`pause:${day}`, 60_000);
-        }
-      });
+      queue.work(
+        async (_, run) => {
+          for (const day of [1, 3, 5]) {
+            run.progress(day);
+            await cluster.sleep(100);
+            await run.step(`remind:${day}`, () => run.progress(day + 1));
+            await run.sleep(`pause:${day}`, 60_000);
+          }
+        },
+        { steps: ["remind:*", "pause:*"] },
+      );
       const seen = await collect(queue.follow((await queue.add(1)).id));
       const values = seen.map((job) => job?.progress);
       expect(values.filter((value, at) => value !== values[at - 1])).toEqual([1, 2, 3, 4, 5, 6]);
@@ -119,13 +125,16 @@ it(
 it("a replay that takes another course stores its progress", { tags: "slow" }, () =>
   withQueue({}, async (queue) => {
     let isPaid = false;
-    queue.work(async (_, run) => {
-      if (isPaid) return run.progress("paid");
-      await run.step("remind", () => {});
-      run.progress("reminded");
-      isPaid = true;
-      await run.sleep("pause", 60_000);
-    });
+    queue.work(
+      async (_, run) => {
+        if (isPaid) return run.progress("paid");
+        await run.step("remind", () => {});
+        run.progress("reminded");
+        isPaid = true;
+        await run.sleep("pause", 60_000);
+      },
+      { steps: ["remind", "pause"] },
+    );
     const seen = await collect(queue.follow((await queue.add(1)).id));
     expect(seen.at(-1)).toMatchObject({ state: "completed", progress: "paid" });
   }),
@@ -133,10 +142,13 @@ it("a replay that takes another course stores its progress", { tags: "slow" }, (
 
 it("cancelling and retrying keep the progress, and a restart clears it", () =>
   withQueue({}, async (queue, cluster) => {
-    queue.work(async (_, run) => {
-      run.progress("begun");
-      await run.waitForSignal(Card);
-    });
+    queue.work(
+      async (_, run) => {
+        run.progress("begun");
+        await run.waitForSignal(Card);
+      },
+      { steps: ["card"] },
+    );
     const { id } = await queue.add(1);
     await cluster.sleep(1_000);
     await queue.pause();

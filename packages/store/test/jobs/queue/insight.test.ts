@@ -253,10 +253,13 @@ describe("failures", () => {
 
   it("are retried past the jobs whose steps were undone", () =>
     withQueue(once, async (queue) => {
-      const worker = queue.work(async (value, run) => {
-        if (value === 1) await run.step("pay", () => {}, { compensate: () => {} });
-        throw new PermanentError("no");
-      });
+      const worker = queue.work(
+        async (value, run) => {
+          if (value === 1) await run.step("pay", () => {}, { compensate: () => {} });
+          throw new PermanentError("no");
+        },
+        { steps: ["pay"] },
+      );
       for (const [id, value] of Object.entries({ a: 1, b: 1, c: 0 }))
         await queue.waitFor(await queue.add(value, { id })).catch(String);
       await worker.close();
@@ -340,16 +343,19 @@ describe("the history", () => {
 it("a job tells its parent, its restarts, its signals, and how it will end", () =>
   withQueue({}, async (queue, cluster) => {
     const Approval = defineSignal("approval", { schema: z.boolean() });
-    const worker = queue.work(async (value, run) => {
-      if (value === 2) return 20;
-      if (run.attempt === 1) throw new PermanentError("no");
-      await run.step("pay", () => {}, { compensate: () => {} });
-      await run.waitForChild(await run.startChild("part", numbers(), 2, { id: "child" }));
-      await run.waitForSignal(Approval, { name: "first", timeoutMs: 100 });
-      await run.waitForSignal(Approval, { name: "second" });
-      await run.waitForSignal(Approval, { name: "third" });
-      return 0;
-    });
+    const worker = queue.work(
+      async (value, run) => {
+        if (value === 2) return 20;
+        if (run.attempt === 1) throw new PermanentError("no");
+        await run.step("pay", () => {}, { compensate: () => {} });
+        await run.waitForChild(await run.startChild("part", numbers(), 2, { id: "child" }));
+        await run.waitForSignal(Approval, { name: "first", timeoutMs: 100 });
+        await run.waitForSignal(Approval, { name: "second" });
+        await run.waitForSignal(Approval, { name: "third" });
+        return 0;
+      },
+      { steps: ["pay", "part", "first", "second", "third"] },
+    );
     await queue.waitFor(await queue.add(1, { id: "parent" })).catch(String);
     await queue.restart("parent");
     await cluster.sleep(5_000);

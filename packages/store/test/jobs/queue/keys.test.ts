@@ -110,11 +110,14 @@ it("a job holds its key while it waits for a retry, and a dead letter does not",
 it("a workflow holds its key while it sleeps, but no slot", () =>
   withQueue({}, async (queue, cluster) => {
     const events: string[] = [];
-    queue.work(async (value, run) => {
-      await run.step("begin", () => void events.push(`begin ${value}`));
-      if (value === 1) await run.sleep("pause", 5_000);
-      events.push(`end ${value}`);
-    });
+    queue.work(
+      async (value, run) => {
+        await run.step("begin", () => void events.push(`begin ${value}`));
+        if (value === 1) await run.sleep("pause", 5_000);
+        events.push(`end ${value}`);
+      },
+      { steps: ["begin", "pause"] },
+    );
     await addAll(queue, [1, 2], { key: "ann" });
     await queue.add(3, { key: "bob" });
     await untilIdle(queue, cluster);

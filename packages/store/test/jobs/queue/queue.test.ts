@@ -711,10 +711,13 @@ it("the methods that read or signal a job also take the job or its run", () =>
   withQueue({}, async (queue) => {
     const job = await queue.add(1);
     expect(await queue.signal(job, "go", 1)).toBe(true);
-    queue.work(async (_, run) => {
-      run.log((await queue.get(run))?.state);
-      return run.step("count", () => 1);
-    });
+    queue.work(
+      async (_, run) => {
+        run.log((await queue.get(run))?.state);
+        return run.step("count", () => 1);
+      },
+      { steps: ["count"] },
+    );
     await queue.waitFor(job);
     const date = expect.any(Date);
     expect((await queue.logs(job)).lines).toMatchObject([{ text: "running", at: date }]);

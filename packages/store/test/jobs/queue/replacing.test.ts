@@ -14,7 +14,7 @@ async function until(queue: Queue<number>, cluster: Cluster, state: string): Pro
 
 /** A workflow that books, sleeps for a second, and then fails if its value is 1. */
 function saga(log: string[], undo: () => unknown) {
-  return async (value: number, run: JobRun) => {
+  return async (value: number, run: JobRun<"book" | "wait">) => {
     const compensate = async () => {
       await undo();
       log.push(`undo ${value}`);
@@ -150,7 +150,7 @@ describe("a replacement", () => {
       const log: string[] = [];
       queue.work(
         saga(log, () => cluster.sleep(1_000)),
-        { concurrency: 2 },
+        { steps: ["book", "wait"], concurrency: 2 },
       );
       await queue.add(1, same);
       await until(queue, cluster, "sleeping");
@@ -164,7 +164,10 @@ describe("a replacement", () => {
     withQueue({}, async (queue, cluster) => {
       const log: string[] = [];
       let isDown = true;
-      queue.work(saga(log, () => isDown && Promise.reject(new PermanentError("down"))));
+      queue.work(
+        saga(log, () => isDown && Promise.reject(new PermanentError("down"))),
+        { steps: ["book", "wait"] },
+      );
       await queue.add(1, same);
       await until(queue, cluster, "sleeping");
       const successor = await queue.add(2, same);
@@ -180,7 +183,10 @@ describe("a replacement", () => {
 
   it("takes over when the retention removes such a dead letter", () =>
     withQueue({ retainFailed: { forMs: 5_000 } }, async (queue, cluster) => {
-      queue.work(saga([], () => Promise.reject(new PermanentError("down"))));
+      queue.work(
+        saga([], () => Promise.reject(new PermanentError("down"))),
+        { steps: ["book", "wait"] },
+      );
       await queue.add(1, same);
       await until(queue, cluster, "sleeping");
       expect(await queue.waitFor(await queue.add(2, same))).toBe(2);
@@ -219,11 +225,14 @@ describe("signalOrAdd", () => {
 
   it("starts one job for concurrent calls, and a new job once that has ended", () =>
     withQueue({ retain: { jobs: 0 }, duplicateWindowMs: 3_600_000 }, async (queue) => {
-      queue.work(async (value, run) => [
-        value,
-        (await run.waitForSignal(Item, { name: "first" })).value,
-        (await run.waitForSignal(Item, { name: "second" })).value,
-      ]);
+      queue.work(
+        async (value, run) => [
+          value,
+          (await run.waitForSignal(Item, { name: "first" })).value,
+          (await run.waitForSignal(Item, { name: "second" })).value,
+        ],
+        { steps: ["first", "second"] },
+      );
       for (const value of [1, 2]) {
         const send = (item: number) => queue.signalOrAdd("cart", Item, item, { value });
         const [first, second] = await Promise.all([send(10), send(20)]);
@@ -234,7 +243,10 @@ describe("signalOrAdd", () => {
 
   it("replaces a completed job, and refuses a job that is compensating or a dead letter", () =>
     withQueue({}, async (queue, cluster) => {
-      queue.work(saga([], () => cluster.sleep(1_000)));
+      queue.work(
+        saga([], () => cluster.sleep(1_000)),
+        { steps: ["book", "wait"] },
+      );
       const send = () => queue.signalOrAdd("same", Item, 1, { value: 1 });
       await queue.waitFor(await queue.add(2, same));
       expect(await send()).toMatchObject({ isNew: true });

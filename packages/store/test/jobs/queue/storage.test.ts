@@ -66,14 +66,17 @@ it("large outputs reach watchers and waiters, even if the job is removed at once
   withQueue({ retain: { jobs: 0 }, duplicateWindowMs: 3_600_000 }, async (queue, cluster) => {
     const watch = queue.watch();
     const job = await queue.add(1);
-    const worker = queue.work(async (_, run) => {
-      for (const progress of [largeOutput, "small"]) {
-        run.progress(progress);
-        await run.step(`${progress.length}`, () => cluster.sleep(100));
-        expect(await queue.get(job.id)).toMatchObject({ progress });
-      }
-      return largeOutput;
-    });
+    const worker = queue.work(
+      async (_, run) => {
+        for (const progress of [largeOutput, "small"]) {
+          run.progress(progress);
+          await run.step(`${progress.length}`, () => cluster.sleep(100));
+          expect(await queue.get(job.id)).toMatchObject({ progress });
+        }
+        return largeOutput;
+      },
+      { steps: ["*"] },
+    );
     expect(await queue.waitFor(job)).toBe(largeOutput);
     const outputs = [undefined, undefined, largeOutput, largeOutput, "small", "small"];
     for (const progress of outputs)
@@ -96,6 +99,7 @@ it(
       for (const { id } of jobs) await queue.signal(id, Text, "x".repeat(250_000));
       const watch = queue.watch();
       queue.work(async (_, run) => (await run.waitForSignal(Text)).value?.length, {
+        steps: ["text"],
         concurrency: 8,
       });
       const [assigned, signalled] = [await watch.next(), await watch.next()];
@@ -137,7 +141,7 @@ it("a mailbox keeps neither deliveries nor notices once their runs have ended", 
     await queue.addMany(["cancelled", "signalled"].map((id) => ({ id, value: 0 })));
     queue.work(
       (_, run) => Promise.all([run.sleep("pause", 1), run.step("busy", () => finish.promise)]),
-      { concurrency: 2 },
+      { steps: ["pause", "busy"], concurrency: 2 },
     );
     while ((await queue.steps("signalled")).length === 0) await cluster.sleep(20);
     await queue.signal("signalled", Go, true);

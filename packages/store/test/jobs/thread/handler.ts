@@ -70,9 +70,9 @@ const tasks = {
   transaction: (run) => run.transaction(() => 1),
   badResult: () => new URL("https://example.com"),
   badProgress: (run) => run.progress("x".repeat(300_000)),
-} satisfies Record<string, (run: JobRun) => unknown>;
+} satisfies Record<string, (run: JobRun<string>) => unknown>;
 
 export type Task = keyof typeof tasks;
 
 // biome-ignore lint/style/noDefaultExport: this is how a module gives a worker its handler
-export default (task: Task, run: JobRun): unknown => tasks[task](run);
+export default (task: Task, run: JobRun<string>): unknown => tasks[task](run);

@@ -17,7 +17,7 @@ function refuse(): never {
 /** Starts a worker in a process of its own, and waits until it has registered. */
 async function startWorker(
   cluster: Cluster,
-  handler: (value: number, run: JobRun, node: Client) => unknown,
+  handler: (value: number, run: JobRun<string>, node: Client) => unknown,
   options: NumberOptions = {},
   concurrency = 1,
 ) {
@@ -30,7 +30,7 @@ async function startWorker(
       runs.push(value);
       return handler(value, run, node);
     },
-    { concurrency },
+    { steps: ["*"], concurrency },
   );
   await untilWorkers(queue, cluster, workers + 1);
   return { worker, runs, problems: () => node.status.value.problems };
@@ -62,7 +62,7 @@ describe("a worker that keeps failing beside a full worker", () => {
       }),
   );
 
-  it.each<[string, (run: JobRun) => unknown]>([
+  it.each<[string, (run: JobRun<string>) => unknown]>([
     ["times out", ({ signal }) => new Promise((end) => signal.addEventListener("abort", end))],
     [
       "fails only in its second step",
@@ -103,7 +103,7 @@ describe("a worker that keeps failing beside a full worker", () => {
     { tags: "slow" },
     () =>
       withQueue(once, async (queue, cluster) => {
-        const handler = async (_: number, run: JobRun) => {
+        const handler = async (_: number, run: JobRun<"check" | "pause" | "charge">) => {
           await run.step("check", () => {});
           await run.sleep("pause", 100);
           await run.step("charge", refuse);
@@ -344,7 +344,7 @@ it("a trial that ends with a permanent error is followed by the next trial at on
 
 it("scattered failures of one step are not reported while no workflow ends", { tags: "slow" }, () =>
   withQueue(once, async (queue, cluster) => {
-    const handler = async (n: number, run: JobRun) => {
+    const handler = async (n: number, run: JobRun<"charge" | "shipping">) => {
       await run.step("charge", () => n % 2 === 1 && refuse());
       await run.sleep("shipping", 3_600_000);
     };

@@ -204,13 +204,16 @@ it("a worker logs the jobs that it declines at most once a minute", { tags: "slo
 async function badDeploy(queue: Queue<number>, cluster: Cluster) {
   const effects: string[] = [];
   const deploy = () =>
-    queue.work(async (_, run) => {
-      await run.step("reserve", () => void effects.push("reserve"), {
-        compensate: () => void effects.push("release"),
-      });
-      const payment = await run.waitForSignal(Paid, { timeoutMs: 86_400_000 });
-      return payment.timedOut ? "unpaid" : "shipped";
-    });
+    queue.work(
+      async (_, run) => {
+        await run.step("reserve", () => void effects.push("reserve"), {
+          compensate: () => void effects.push("release"),
+        });
+        const payment = await run.waitForSignal(Paid, { timeoutMs: 86_400_000 });
+        return payment.timedOut ? "unpaid" : "shipped";
+      },
+      { steps: ["reserve", "paid"] },
+    );
   const good = deploy();
   await queue.add(-1, { id: "order" });
   while ((await queue.counts()).sleeping === 0) await cluster.sleep(20);

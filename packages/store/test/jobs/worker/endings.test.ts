@@ -54,10 +54,13 @@ describe("a transaction that nobody awaits", () => {
 
   it("commits before its job sleeps", () =>
     withSums(async (queue, cluster, sum) => {
-      queue.work(async (_, run) => {
-        void count(run);
-        await run.sleep("nap", 60_000);
-      });
+      queue.work(
+        async (_, run) => {
+          void count(run);
+          await run.sleep("nap", 60_000);
+        },
+        { steps: ["nap"] },
+      );
       await queue.add(0);
       await cluster.sleep(1_000);
       expect([(await queue.counts()).sleeping, await sum()]).toEqual([1, 1]);
@@ -65,7 +68,9 @@ describe("a transaction that nobody awaits", () => {
 
   it("commits before its step completes, and fails the attempt of that step if it fails", () =>
     withSums(async (queue, _cluster, sum) => {
-      queue.work((_, run) => run.step("count", (step) => void count(step, step.attempt === 1)));
+      queue.work((_, run) => run.step("count", (step) => void count(step, step.attempt === 1)), {
+        steps: ["count"],
+      });
       expect([await queue.waitFor(await queue.add(0)), await sum()]).toEqual([1, 1]);
     }));
 
@@ -97,7 +102,9 @@ describe("a transaction that nobody awaits", () => {
   it("is refused if it begins after its step or its handler has ended", () =>
     withSums(async (queue, _cluster, sum) => {
       const owners: (JobRun | Step)[] = [];
-      queue.work((_, run) => run.step("leak", (step) => owners.push(run, step)));
+      queue.work((_, run) => run.step("leak", (step) => owners.push(run, step)), {
+        steps: ["leak"],
+      });
       await queue.waitFor(await queue.add(0));
       for (const owner of owners)
         await expect(count(owner)).rejects.toThrow("had ended, so nothing");
@@ -271,10 +278,13 @@ describe("the key of an aborted handler", () => {
 
 it("removeMany() reports the successor, signals and steps to undo that were removed with each job", () =>
   withQueue({}, async (queue, cluster) => {
-    queue.work(async (_, run) => {
-      await run.step("charge", () => {}, { compensate: () => {} });
-      await run.sleep("nap", 60_000);
-    });
+    queue.work(
+      async (_, run) => {
+        await run.step("charge", () => {}, { compensate: () => {} });
+        await run.sleep("nap", 60_000);
+      },
+      { steps: ["charge", "nap"] },
+    );
     await queue.add(0, { id: "order" });
     await queue.add(0, { id: "later", delayMs: 60_000 });
     await cluster.sleep(1_000);

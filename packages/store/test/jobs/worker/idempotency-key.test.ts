@@ -6,11 +6,14 @@ test.each(["a plain job", "a workflow"])(
   (kind) =>
     withQueue({ retry: { attempts: 2, backoffMs: 0 } }, async (queue) => {
       const keys = new Set<string>();
-      queue.work(async (_, { sleep, ...copy }) => {
-        keys.add(copy.idempotencyKey);
-        if (kind === "a workflow") await sleep("pause", 100);
-        throw new Error("declined");
-      });
+      queue.work(
+        async (_, { sleep, ...copy }) => {
+          keys.add(copy.idempotencyKey);
+          if (kind === "a workflow") await sleep("pause", 100);
+          throw new Error("declined");
+        },
+        { steps: ["pause"] },
+      );
       const counts: number[] = [];
       for (const begin of [
         () => queue.add(1, { id: "a" }),

@@ -66,17 +66,17 @@ it.each(["sleeping", "delayed"])(
   { tags: "slow" },
   (state) =>
     withQueue({ ...once, retry: { backoffMs: 30_000 } }, async (queue, cluster) => {
-      const handler = async (_: number, run: JobRun) => {
+      const handler = async (_: number, run: JobRun<"pause">) => {
         if (state === "sleeping") await run.sleep("pause", 30_000);
         else if (run.attempt === 1) throw new Error("not yet");
         return "done";
       };
       const node = await cluster.client();
-      (await node.open(numbers(once))).work(handler);
+      (await node.open(numbers(once))).work(handler, { steps: ["pause"] });
       const job = await queue.add(1);
       while ((await queue.get(job.id))?.state !== state) await cluster.sleep(20);
       cluster.kill(node);
-      queue.work(handler);
+      queue.work(handler, { steps: ["pause"] });
       expect(await queue.waitFor(job)).toBe("done");
     }),
 );
@@ -84,13 +84,13 @@ it.each(["sleeping", "delayed"])(
 it("an interrupted step is not repeated for the sake of its compensation", { tags: "slow" }, () =>
   withQueue(once, async (queue, cluster) => {
     let starts = 0;
-    const handler = (_: number, run: JobRun) =>
+    const handler = (_: number, run: JobRun<"pay">) =>
       run.step("pay", async () => (++starts === 1 ? hang() : "paid"), { compensate: () => {} });
-    const worker = queue.work(handler);
+    const worker = queue.work(handler, { steps: ["pay"] });
     const job = await queue.add(1);
     await cluster.until(() => starts === 1);
     await worker.close({ timeoutMs: 0 });
-    queue.work(handler);
+    queue.work(handler, { steps: ["pay"] });
     await expect(queue.waitFor(job)).rejects.toThrow("its worker was shut down");
     expect(starts).toBe(1);
     await queue.retry(job.id);
@@ -109,19 +109,19 @@ it.each([
     const call = () => {
       if (++calls === 1) throw new Error("not yet");
     };
-    const handler = async (_: number, run: JobRun) => {
+    const handler = async (_: number, run: JobRun<"pause" | "call" | "another pause">) => {
       if (pause === "sleep") await run.sleep("pause", ms);
       else await run.step("call", call, { retry: { backoffMs: ms } });
       // The next worker keeps its handler during this sleep.
       await run.sleep("another pause", 100);
     };
     const node = await cluster.client();
-    (await node.open(numbers(once))).work(handler);
+    (await node.open(numbers(once))).work(handler, { steps: ["pause", "call", "another pause"] });
     const job = await queue.add(1);
     while ((await queue.get(job.id))?.state !== "sleeping") await cluster.sleep(1);
     cluster.kill(node);
     await untilWorkers(queue, cluster, 0);
-    queue.work(handler);
+    queue.work(handler, { steps: ["pause", "call", "another pause"] });
     await queue.waitFor(job);
     expect(await queue.attempts(job.id)).toMatchObject([{ attempt: 1, outcome: "completed" }]);
   }),
@@ -130,11 +130,14 @@ it.each([
 it("a workflow that has continued after a sleep can be interrupted", () =>
   withQueue(once, async (queue, cluster) => {
     let hasWoken = false;
-    const worker = queue.work(async (_, run) => {
-      await run.sleep("pause", 100);
-      hasWoken = true;
-      await hang();
-    });
+    const worker = queue.work(
+      async (_, run) => {
+        await run.sleep("pause", 100);
+        hasWoken = true;
+        await hang();
+      },
+      { steps: ["pause"] },
+    );
     const { id } = await queue.add(1);
     await cluster.until(() => hasWoken);
     await worker.close({ timeoutMs: 0 });
@@ -148,18 +151,18 @@ it("a decline and a hand-over are no interruptions", () =>
     const [, job] = await Promise.all([nextDecline(declining), queue.add(1)]);
     await declining.close({ timeoutMs: 0 });
     const steps: string[] = [];
-    const handler = async (_: number, run: JobRun) => {
+    const handler = async (_: number, run: JobRun<string>) => {
       for (const name of ["first", "second"])
         await run.step(name, async () => {
           steps.push(name);
           await cluster.sleep(1_000);
         });
     };
-    const worker = queue.work(handler);
+    const worker = queue.work(handler, { steps: ["*"] });
     await cluster.until(() => steps.length === 1);
     await worker.close();
     expect(steps).toEqual(["first"]);
-    queue.work(handler);
+    queue.work(handler, { steps: ["*"] });
     await queue.waitFor(job);
     expect(steps).toEqual(["first", "second"]);
     expect(await queue.attempts(job.id)).toMatchObject([{ outcome: "completed" }]);
@@ -185,17 +188,17 @@ it("a replacement waits until an interrupted job was retried", () =>
 it("a cancellation repeats an interrupted step only after a retry", () =>
   withQueue(once, async (queue, cluster) => {
     const calls: string[] = [];
-    const handler = (_: number, run: JobRun) =>
+    const handler = (_: number, run: JobRun<"pay">) =>
       run.step("pay", async () => (calls.push("pay") === 1 ? hang() : "paid"), {
         compensate: () => void calls.push("refund"),
       });
     const node = await cluster.client();
-    (await node.open(numbers(once))).work(handler);
+    (await node.open(numbers(once))).work(handler, { steps: ["pay"] });
     const { id } = await queue.add(1);
     await cluster.until(() => calls.length === 1);
     cluster.kill(node);
     await queue.cancel(id);
-    queue.work(handler);
+    queue.work(handler, { steps: ["pay"] });
     await expect(queue.waitFor(id)).rejects.toThrow("it was interrupted");
     expect(calls).toEqual(["pay"]);
     await queue.retry(id);

@@ -139,7 +139,7 @@ it.each([false, true])(
           await run.waitForSignal(Go);
           throw run.attempt === 1 ? new Error("again") : new PermanentError("no");
         },
-        { replayEveryStep },
+        { steps: ["*"], replayEveryStep },
       );
       await queue.add(1, { id: "a" });
       await cluster.sleep(200_000);

@@ -48,8 +48,9 @@ describe.each([superjsonCodec, jsonCodec])("with the codec $id", (codec) => {
       const Children = defineQueue("children", { schema: z.void(), codec });
       let runs = 0;
       (await (await cluster.client()).open(Children)).work(() => ++runs && new Reply());
-      parents.work(async (_, run) =>
-        run.waitForChild(await run.startChild("child", Children, undefined)),
+      parents.work(
+        async (_, run) => run.waitForChild(await run.startChild("child", Children, undefined)),
+        { steps: ["child"] },
       );
       const { id } = await parents.add(1);
       const failed = { code: "JOB_FAILED", message: notStored };
@@ -87,7 +88,7 @@ it("a parent that does not need the result of its child can catch the error and 
         const reason = await run.waitForChild(child).catch((error) => error.data.reason);
         return run.step("next", () => reason);
       },
-      { replayEveryStep: true },
+      { steps: ["child", "next"], replayEveryStep: true },
     );
     expect(await queue.waitFor(await queue.add(1))).toBe("not-stored");
   }));
@@ -97,7 +98,9 @@ it.each([{}, { compensate: () => {} }])(
   (options) =>
     withQueue({}, async (queue) => {
       let deliveries = 0;
-      queue.work((_, run) => run.step("post", () => new Response(`${++deliveries}`), options));
+      queue.work((_, run) => run.step("post", () => new Response(`${++deliveries}`), options), {
+        steps: ["post"],
+      });
       await expect(queue.waitFor(await queue.add(1))).rejects.toMatchObject({
         code: "JOB_FAILED",
         data: { error: expect.stringMatching(/"post" cannot be stored; return plain.*Response/s) },

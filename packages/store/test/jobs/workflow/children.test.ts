@@ -42,7 +42,7 @@ function refuse(): never {
 
 it("parents and their children share one slot, and each child is started once", () =>
   withQueue({}, async (queue) => {
-    const fibonacci = async (n: number, run: JobRun): Promise<number> => {
+    const fibonacci = async (n: number, run: JobRun<`minus ${string}`>): Promise<number> => {
       if (n < 2) return n;
       const children = await Promise.all(
         [1, 2].map((less) => run.startChild(`minus ${less}`, numbers(), n - less)),
@@ -50,7 +50,7 @@ it("parents and their children share one slot, and each child is started once", 
       const [a, b] = await Promise.all(children.map((child) => run.waitForChild(child)));
       return Number(a) + Number(b);
     };
-    queue.work(fibonacci, { concurrency: 1 });
+    queue.work(fibonacci, { steps: ["minus *"], concurrency: 1 });
     const job = await queue.add(6);
     expect(await queue.waitFor(job)).toBe(8);
     expect(await queue.counts()).toMatchObject({ completed: 25, sleeping: 0, waiting: 0 });
@@ -63,11 +63,14 @@ it("parents and their children share one slot, and each child is started once", 
 
 it("a child is refused if it would have more than 100 unfinished ancestors", { tags: "slow" }, () =>
   withQueue({}, async (queue) => {
-    queue.work(async (depth, run) => {
-      if (depth > 100) return "too deep";
-      const child = await run.startChild("next", numbers(), depth + 1).catch(String);
-      return typeof child === "string" ? [depth, child] : run.waitForChild(child);
-    });
+    queue.work(
+      async (depth, run) => {
+        if (depth > 100) return "too deep";
+        const child = await run.startChild("next", numbers(), depth + 1).catch(String);
+        return typeof child === "string" ? [depth, child] : run.waitForChild(child);
+      },
+      { steps: ["next"] },
+    );
     const deepest = await queue.waitFor(await queue.add(0));
     expect(deepest).toEqual([100, expect.stringContaining("at most 100 levels")]);
   }),
@@ -78,6 +81,7 @@ it("jobs that each start their successor as a child and complete are not nested"
   return withQueue({}, async (queue, cluster) => {
     queue.work(
       async (left, run) => void (left > 0 && (await run.startChild("next", numbers(), left - 1))),
+      { steps: ["next"] },
     );
     await queue.add(9);
     await cluster.sleep(2_000);
@@ -92,10 +96,13 @@ it("a distant descendant does not start while a cancellation is on its way to it
   return withFamily({}, async ({ cluster, parents, children, Children }) => {
     await children.pause();
     children.work(hang);
-    parents.work(async (left, run) => {
-      const queue = left > 0 ? numbers() : Children;
-      await run.waitForChild(await run.startChild("next", queue, left - 1, { id: `${left}` }));
-    });
+    parents.work(
+      async (left, run) => {
+        const queue = left > 0 ? numbers() : Children;
+        await run.waitForChild(await run.startChild("next", queue, left - 1, { id: `${left}` }));
+      },
+      { steps: ["next"] },
+    );
     const root = await parents.add(40);
     await cluster.sleep(3_000);
     await Promise.all([parents.cancel(root.id), children.resume()]);
@@ -112,8 +119,9 @@ it("a child does not start if its parent's queue was the last of many to be drop
     const names = [..."abcdef"];
     for (const id of names) {
       const queue = await node.open(defineQueue(id, { schema: z.number() }));
-      const worker = queue.work(async (n, run) =>
-        run.waitForChild(await run.startChild("only", Children, n, { id })),
+      const worker = queue.work(
+        async (n, run) => run.waitForChild(await run.startChild("only", Children, n, { id })),
+        { steps: ["only"] },
       );
       await queue.add(0);
       await cluster.sleep(200);
@@ -164,8 +172,10 @@ it.each<[string, unknown, NumberOptions, (family: Family) => unknown]>([
 ])("a sleeping parent hears of a child that %s", (_, outcome, options, end) =>
   withFamily(options, async (family) => {
     const { parents, Children, until } = family;
-    parents.work(async (n, run) =>
-      outcomeOf(run.waitForChild(await run.startChild("double", Children, n, { id: "child" }))),
+    parents.work(
+      async (n, run) =>
+        outcomeOf(run.waitForChild(await run.startChild("double", Children, n, { id: "child" }))),
+      { steps: ["double"] },
     );
     const job = await parents.add(21);
     await until(job.id, "sleeping");
@@ -180,11 +190,14 @@ it(
   () =>
     withFamily({ retain: { forMs: 1_000 } }, async ({ parents, children, Children }) => {
       children.work((n) => 2 * n);
-      parents.work(async (n, run) => {
-        const child = await run.startChild("double", Children, n);
-        await run.sleep("long", 60_000);
-        return [await children.get(child.id), await run.waitForChild(child)];
-      });
+      parents.work(
+        async (n, run) => {
+          const child = await run.startChild("double", Children, n);
+          await run.sleep("long", 60_000);
+          return [await children.get(child.id), await run.waitForChild(child)];
+        },
+        { steps: ["double", "long"] },
+      );
       expect(await parents.waitFor(await parents.add(21))).toEqual([undefined, 42]);
     }),
 );
@@ -193,11 +206,16 @@ it("a parent that is busy with a step hears of its child without being resumed",
   withFamily({}, async ({ parents, children, Children }) => {
     children.work((n) => 2 * n);
     let runs = 0;
-    parents.work(async (n, run) => {
-      runs++;
-      const result = run.startChild("double", Children, n).then((child) => run.waitForChild(child));
-      return run.step("busy", () => result);
-    });
+    parents.work(
+      async (n, run) => {
+        runs++;
+        const result = run
+          .startChild("double", Children, n)
+          .then((child) => run.waitForChild(child));
+        return run.step("busy", () => result);
+      },
+      { steps: ["double", "busy"] },
+    );
     expect(await parents.waitFor(await parents.add(21))).toBe(42);
     expect(runs).toBe(1);
   }));
@@ -213,14 +231,17 @@ it(
         started.push(n);
         return n === 1 && isBroken ? refuse() : n;
       });
-      parents.work(async (_, run) => {
-        const all = await Promise.all(
-          [0, 1, 2].map((n) =>
-            run.startChild(`part ${n}`, Children, n, { id: `part ${n}`, delayMs: n * 1_000 }),
-          ),
-        );
-        return Promise.all(all.map((child) => run.waitForChild(child)));
-      });
+      parents.work(
+        async (_, run) => {
+          const all = await Promise.all(
+            [0, 1, 2].map((n) =>
+              run.startChild(`part ${n}`, Children, n, { id: `part ${n}`, delayMs: n * 1_000 }),
+            ),
+          );
+          return Promise.all(all.map((child) => run.waitForChild(child)));
+        },
+        { steps: ["part *"] },
+      );
       const job = await parents.add(0);
       await expect(parents.waitFor(job)).rejects.toThrow(/"part 1".*out of paper/);
       expect(await parents.get(job.id)).toMatchObject({ state: "failed", failures: 1 });
@@ -236,8 +257,10 @@ it(
 it("a retried parent takes the result of a child that was retried before it", () =>
   withFamily({}, async ({ parents, children, Children }) => {
     children.work((n, run) => (run.attempt === 1 ? refuse() : n + run.attempt));
-    parents.work(async (n, run) =>
-      run.waitForChild(await run.startChild("only", Children, n, { id: "child" })),
+    parents.work(
+      async (n, run) =>
+        run.waitForChild(await run.startChild("only", Children, n, { id: "child" })),
+      { steps: ["only"] },
     );
     const job = await parents.add(10);
     expect(await outcomeOf(parents.waitFor(job))).toBe("JOB_FAILED");
@@ -254,12 +277,14 @@ it.each([
 ])("a child is refused if a job with its id %s", (_, hasWorker) =>
   withFamily({}, async ({ parents, children, Children, until }) => {
     if (hasWorker) children.work((n) => n);
-    parents.work((n, run) =>
-      outcomeOf(
-        run
-          .startChild("only", Children, n, { id: "same" })
-          .then((child) => run.waitForChild(child)),
-      ),
+    parents.work(
+      (n, run) =>
+        outcomeOf(
+          run
+            .startChild("only", Children, n, { id: "same" })
+            .then((child) => run.waitForChild(child)),
+        ),
+      { steps: ["only"] },
     );
     const first = await parents.add(1);
     await until(first.id, hasWorker ? "completed" : "sleeping");
@@ -271,8 +296,10 @@ it.each([
 
 it("a parent that was replaced replaces its child with a fixed id", () =>
   withFamily({}, async ({ parents, children, Children, until }) => {
-    parents.work(async (n, run) =>
-      run.waitForChild(await run.startChild("only", Children, n, { id: `of ${run.id}` })),
+    parents.work(
+      async (n, run) =>
+        run.waitForChild(await run.startChild("only", Children, n, { id: `of ${run.id}` })),
+      { steps: ["only"] },
     );
     await parents.add(1, { id: "root" });
     await until("root", "sleeping");
@@ -284,7 +311,9 @@ it("a parent that was replaced replaces its child with a fixed id", () =>
 
 it("a parent does not replace a child that its completed predecessor has left running", () =>
   withFamily({}, async ({ parents, children, Children }) => {
-    parents.work((n, run) => outcomeOf(run.startChild("only", Children, n, { id: "child" })));
+    parents.work((n, run) => outcomeOf(run.startChild("only", Children, n, { id: "child" })), {
+      steps: ["only"],
+    });
     await parents.waitFor(await parents.add(1, { id: "root" }));
     const again = await parents.add(2, { id: "root", replace: true });
     expect(await parents.waitFor(again)).toBe("REJECTED");
@@ -293,20 +322,27 @@ it("a parent does not replace a child that its completed predecessor has left ru
 
 it("a child cannot add its next round until its parent has completed", () =>
   withFamily({}, async ({ cluster, parents, children, Children }) => {
-    children.work(async (round, run) => {
-      if (round === 1) return "last round";
-      await run.sleep("pause", 1_000);
-      const next = run.step(
-        "next",
-        (step) => step.transaction((tx) => tx.open(Children).add(1, { id: run.id, replace: true })),
-        { retry: { attempts: 1 } },
-      );
-      return next.catch((error: Error) => error.message);
-    });
-    parents.work(async (waits, run) => {
-      const child = await run.startChild("rounds", Children, 0, { id: `child ${waits}` });
-      return waits ? run.waitForChild(child) : "left";
-    });
+    children.work(
+      async (round, run) => {
+        if (round === 1) return "last round";
+        await run.sleep("pause", 1_000);
+        const next = run.step(
+          "next",
+          (step) =>
+            step.transaction((tx) => tx.open(Children).add(1, { id: run.id, replace: true })),
+          { retry: { attempts: 1 } },
+        );
+        return next.catch((error: Error) => error.message);
+      },
+      { steps: ["pause", "next"] },
+    );
+    parents.work(
+      async (waits, run) => {
+        const child = await run.startChild("rounds", Children, 0, { id: `child ${waits}` });
+        return waits ? run.waitForChild(child) : "left";
+      },
+      { steps: ["rounds"] },
+    );
     expect(await parents.waitFor(await parents.add(1))).toMatch(/a child for each round/);
     await parents.waitFor(await parents.add(0));
     await cluster.sleep(2_000);
@@ -316,18 +352,25 @@ it("a child cannot add its next round until its parent has completed", () =>
 
 it("a child with its parent's key is refused in the same queue, and only there", () =>
   withFamily({}, async ({ parents, Children }) => {
-    parents.work(async (n, run) => [
-      await outcomeOf(run.startChild("here", numbers(), n, { key: "ann" })),
-      (await run.startChild("there", Children, n, { key: "ann" })).queue,
-    ]);
+    parents.work(
+      async (n, run) => [
+        await outcomeOf(run.startChild("here", numbers(), n, { key: "ann" })),
+        (await run.startChild("there", Children, n, { key: "ann" })).queue,
+      ],
+      { steps: ["here", "there"] },
+    );
     const job = await parents.add(1, { key: "ann" });
     expect(await parents.waitFor(job)).toEqual(["INVALID_VALUE", "children"]);
   }));
 
 it("a child may have its parent's key if keys have no limit", () =>
   withQueue({ perKey: { concurrency: Number.POSITIVE_INFINITY } }, async (queue) => {
-    queue.work(async (n, run) =>
-      n === 0 ? "leaf" : run.waitForChild(await run.startChild("c", numbers(), 0, { key: "ann" })),
+    queue.work(
+      async (n, run) =>
+        n === 0
+          ? "leaf"
+          : run.waitForChild(await run.startChild("c", numbers(), 0, { key: "ann" })),
+      { steps: ["c"] },
     );
     expect(await queue.waitFor(await queue.add(1, { key: "ann" }))).toBe("leaf");
   }));
@@ -336,7 +379,9 @@ it("a parent starts its child in a later attempt if the child's queue refuses it
   withFamily({}, async ({ parents, children, Children, until }) => {
     children.work((n) => n);
     await children.drain();
-    parents.work(async (n, run) => run.waitForChild(await run.startChild("only", Children, n)));
+    parents.work(async (n, run) => run.waitForChild(await run.startChild("only", Children, n)), {
+      steps: ["only"],
+    });
     const job = await parents.add(7);
     await until(job.id, "delayed");
     await children.resume();
@@ -348,15 +393,18 @@ it("a refusal that the handler has acted on stands, until a retry of the job tha
     children.work((n) => n);
     await children.drain();
     const seen: unknown[] = [];
-    parents.work(async (n, run) => {
-      try {
-        return await run.waitForChild(await run.startChild("only", Children, n));
-      } catch (error) {
-        seen.push(isMosaikError(error) && [error.code, error.data["reason"], error.message]);
-        await run.sleep("fallback", 11_000);
-        throw error;
-      }
-    });
+    parents.work(
+      async (n, run) => {
+        try {
+          return await run.waitForChild(await run.startChild("only", Children, n));
+        } catch (error) {
+          seen.push(isMosaikError(error) && [error.code, error.data["reason"], error.message]);
+          await run.sleep("fallback", 11_000);
+          throw error;
+        }
+      },
+      { steps: ["only", "fallback"] },
+    );
     const job = await parents.add(7);
     await until(job.id, "sleeping");
     await children.resume();
@@ -374,12 +422,12 @@ it.each<[string, (family: Family) => Promise<unknown>]>([
 ])("a parent that %s cancels its descendants", { tags: "slow" }, (_, end) =>
   withFamily({}, async (family) => {
     const { cluster, parents, children, Children } = family;
-    const descend = async (depth: number, run: JobRun) => {
+    const descend = async (depth: number, run: JobRun<"long" | "next">) => {
       if (depth === 0) return run.sleep("long", 1e9);
       return run.waitForChild(await run.startChild("next", Children, depth - 1));
     };
-    parents.work(descend);
-    children.work(descend);
+    parents.work(descend, { steps: ["long", "next"] });
+    children.work(descend, { steps: ["long", "next"] });
     await children.add(0, { id: "unrelated" });
     await parents.add(4, { id: "root" });
     while ((await children.counts()).sleeping < 5) await cluster.sleep(20);
@@ -394,12 +442,15 @@ it(
   { tags: "slow" },
   () =>
     withFamily({}, async ({ cluster, parents, children, Children, until }) => {
-      parents.work(async (count, run) => {
-        await Promise.all(
-          Array.from({ length: count }, (_, n) => run.startChild(`${n}`, Children, n)),
-        );
-        await run.sleep("long", 1e9);
-      });
+      parents.work(
+        async (count, run) => {
+          await Promise.all(
+            Array.from({ length: count }, (_, n) => run.startChild(`${n}`, Children, n)),
+          );
+          await run.sleep("long", 1e9);
+        },
+        { steps: ["*"] },
+      );
       const job = await parents.add(600);
       await until(job.id, "sleeping");
       await parents.cancel(job.id);
@@ -419,12 +470,17 @@ it.each<[string, (family: Family) => Promise<unknown>]>([
 ])("none of the many waiting children of a parent that %s starts", { tags: "slow" }, (_, end) =>
   withFamily({}, async (family) => {
     const { cluster, parents, children, Children, until } = family;
-    parents.work(async (count, run) => {
-      await Promise.all(
-        Array.from({ length: count }, (_, n) => run.startChild(`${n}`, Children, n, { key: "a" })),
-      );
-      await run.sleep("long", 1e9);
-    });
+    parents.work(
+      async (count, run) => {
+        await Promise.all(
+          Array.from({ length: count }, (_, n) =>
+            run.startChild(`${n}`, Children, n, { key: "a" }),
+          ),
+        );
+        await run.sleep("long", 1e9);
+      },
+      { steps: ["*"] },
+    );
     await parents.add(300, { id: "root" });
     await until("root", "sleeping");
     await children.add(-1, { key: "a" });
@@ -445,12 +501,15 @@ it(
   { tags: "slow" },
   () =>
     withFamily({}, async ({ node, parents, Children, until }) => {
-      parents.work(async (count, run) => {
-        const all = Array.from({ length: count }, async (_, n) =>
-          outcomeOf(run.waitForChild(await run.startChild(`${n}`, Children, n))),
-        );
-        return [...new Set(await Promise.all(all))];
-      });
+      parents.work(
+        async (count, run) => {
+          const all = Array.from({ length: count }, async (_, n) =>
+            outcomeOf(run.waitForChild(await run.startChild(`${n}`, Children, n))),
+          );
+          return [...new Set(await Promise.all(all))];
+        },
+        { steps: ["*"] },
+      );
       const job = await parents.add(300);
       await until(job.id, "sleeping");
       await node.data.drop("children");
@@ -462,8 +521,9 @@ it("dropping a queue has a budget, of which unrelated queues take nothing", { ta
   withFamily({}, async ({ node, parents, Children, until }) => {
     for (let at = 0; at < 50; at++)
       await node.open(defineQueue(`other.${at}`, { schema: z.number() }));
-    parents.work(async (n, run) =>
-      outcomeOf(run.waitForChild(await run.startChild("only", Children, n))),
+    parents.work(
+      async (n, run) => outcomeOf(run.waitForChild(await run.startChild("only", Children, n))),
+      { steps: ["only"] },
     );
     const job = await parents.add(1);
     await until(job.id, "sleeping");
@@ -481,6 +541,7 @@ it("the child of a completed parent goes on, also after the parent is removed", 
   withFamily({}, async ({ parents, children, Children }) => {
     parents.work(
       async (n, run) => (await run.startChild("later", Children, n, { id: "child" })).id,
+      { steps: ["later"] },
     );
     const job = await parents.add(5);
     await parents.waitFor(job);
@@ -493,10 +554,13 @@ it("parents and children leave no entries behind", () =>
   withFamily(forgetful, async ({ cluster, node, parents, children, Children, until }) => {
     const workers = [
       children.work((n) => n),
-      parents.work(async (n, run) => {
-        await run.waitForChild(await run.startChild("quick", Children, n));
-        await run.waitForChild(await run.startChild("slow", Children, n, { delayMs: 1e9 }));
-      }),
+      parents.work(
+        async (n, run) => {
+          await run.waitForChild(await run.startChild("quick", Children, n));
+          await run.waitForChild(await run.startChild("slow", Children, n, { delayMs: 1e9 }));
+        },
+        { steps: ["quick", "slow"] },
+      ),
     ];
     await parents.add(1, { id: "root" });
     await cluster.sleep(1_000);
@@ -512,18 +576,18 @@ it("parents and children leave no entries behind", () =>
 it("a parent outlasts its worker and the leader while it waits", { tags: "slow" }, () =>
   inCluster(async (cluster) => {
     const leader = leaderOf(await cluster.dataNodes());
-    const handler = async (n: number, run: JobRun) =>
+    const handler = async (n: number, run: JobRun<"only">) =>
       n === 0
         ? "child"
         : run.waitForChild(await run.startChild("only", numbers(), 0, { delayMs: 5_000 }));
     const doomed = await cluster.client();
-    (await doomed.open(numbers())).work(handler);
+    (await doomed.open(numbers())).work(handler, { steps: ["only"] });
     const queue = await (await cluster.client()).open(numbers());
     const job = await queue.add(1);
     while ((await queue.counts()).delayed === 0) await cluster.sleep(1);
     cluster.kill(doomed);
     cluster.kill(leader);
-    queue.work(handler);
+    queue.work(handler, { steps: ["only"] });
     expect(await queue.waitFor(job)).toBe("child");
     expect(await queue.counts()).toMatchObject({ completed: 2, delayed: 0 });
   }),
@@ -536,14 +600,17 @@ it(
     withFamily({}, async ({ parents, children, Children, until }) => {
       let isBroken = true;
       children.work((n) => (isBroken ? refuse() : n));
-      parents.work(async (_, run) => {
-        const started = await Promise.all([1, 2].map((n) => run.startChild(`${n}`, Children, n)));
-        const ends = await Promise.allSettled(started.map((child) => run.waitForChild(child)));
-        await run.step("report", () => {});
-        const errors = ends.flatMap((end) => (end.status === "rejected" ? [end.reason] : []));
-        if (errors.length === 0) return "all done";
-        throw new PermanentError("some have failed", { cause: new AggregateError(errors) });
-      });
+      parents.work(
+        async (_, run) => {
+          const started = await Promise.all([1, 2].map((n) => run.startChild(`${n}`, Children, n)));
+          const ends = await Promise.allSettled(started.map((child) => run.waitForChild(child)));
+          await run.step("report", () => {});
+          const errors = ends.flatMap((end) => (end.status === "rejected" ? [end.reason] : []));
+          if (errors.length === 0) return "all done";
+          throw new PermanentError("some have failed", { cause: new AggregateError(errors) });
+        },
+        { steps: ["*"] },
+      );
       const job = await parents.add(0);
       await until(job.id, "failed");
       isBroken = false;
@@ -559,22 +626,28 @@ it(
     withFamily({}, async ({ cluster, parents, children, Children, until }) => {
       const effects: string[] = [];
       let isBroken = true;
-      children.work(async (_, run) => {
-        await run.step("book", () => void effects.push("book"), {
-          compensate: async () => {
-            await cluster.sleep(2_000);
-            effects.push("undo");
-          },
-        });
-        await run.sleep("hold", 5_000);
-        return "booked";
-      });
-      parents.work(async (_, run) => {
-        const child = await run.startChild("child", Children, 1);
-        await run.sleep("pause", 500);
-        await run.step("check", () => (isBroken ? refuse() : undefined));
-        return run.waitForChild(child);
-      });
+      children.work(
+        async (_, run) => {
+          await run.step("book", () => void effects.push("book"), {
+            compensate: async () => {
+              await cluster.sleep(2_000);
+              effects.push("undo");
+            },
+          });
+          await run.sleep("hold", 5_000);
+          return "booked";
+        },
+        { steps: ["book", "hold"] },
+      );
+      parents.work(
+        async (_, run) => {
+          const child = await run.startChild("child", Children, 1);
+          await run.sleep("pause", 500);
+          await run.step("check", () => (isBroken ? refuse() : undefined));
+          return run.waitForChild(child);
+        },
+        { steps: ["child", "pause", "check"] },
+      );
       const job = await parents.add(0);
       await until(job.id, "failed");
       isBroken = false;

@@ -6,7 +6,7 @@ import type { Cluster } from "../../cluster.ts";
 import { hang, type NumberOptions, nextDecline, numbers, withQueue } from "../setup.ts";
 
 /** Runs a step that notes in a log when it runs, and when it is undone. */
-function book(run: JobRun, log: string[], name: string, undo: () => unknown = () => {}) {
+function book(run: JobRun<string>, log: string[], name: string, undo: () => unknown = () => {}) {
   const perform = () => {
     log.push(name);
     return `${name} 7`;
@@ -29,7 +29,7 @@ async function until(queue: Queue<number>, cluster: Cluster, id: string, state: 
 
 const undone = ["flight", "hotel", "undo hotel 7", "undo flight 7"];
 
-it.each<[string, NumberOptions, (run: JobRun) => unknown, RegExp]>([
+it.each<[string, NumberOptions, (run: JobRun<string>) => unknown, RegExp]>([
   ["a step fails for good", {}, (run) => run.step("car", refuse), /no cars left/],
   ["the handler throws a PermanentError", {}, refuse, /no cars left/],
   [
@@ -43,13 +43,13 @@ it.each<[string, NumberOptions, (run: JobRun) => unknown, RegExp]>([
 ])("steps are undone in reverse order when %s", (_, options, end, error) =>
   withQueue(options, async (queue) => {
     const log: string[] = [];
-    const handler = async (_: number, run: JobRun) => {
+    const handler = async (_: number, run: JobRun<string>) => {
       await book(run, log, "flight");
       await run.step("plain", () => 1);
       await book(run, log, "hotel");
       return end(run);
     };
-    queue.work(handler, { concurrency: 4 });
+    queue.work(handler, { steps: ["*"], concurrency: 4 });
     const job = await queue.add(1);
     await expect(queue.waitFor(job)).rejects.toThrow(error);
     expect(log).toEqual(undone);
@@ -64,14 +64,14 @@ it.each<[string, NumberOptions, (run: JobRun) => unknown, RegExp]>([
 it("a job that cancels itself in a step goes no further, is undone, and leaves no dead letter", () =>
   withQueue({}, async (queue) => {
     const log: string[] = [];
-    const handler = async (_: number, run: JobRun) => {
+    const handler = async (_: number, run: JobRun<string>) => {
       await book(run, log, "flight");
       await book(run, log, "hotel");
       await run.step("cancel", () => queue.cancel(run.id));
       await book(run, log, "car");
       await run.step("mail", () => log.push("mail"));
     };
-    queue.work(handler, { concurrency: 4 });
+    queue.work(handler, { steps: ["*"], concurrency: 4 });
     await expect(queue.waitFor(await queue.add(1))).rejects.toMatchObject({
       code: "JOB_CANCELLED",
     });
@@ -86,15 +86,18 @@ it("steps are undone when the job has lost too many workers", { tags: "slow" }, 
     const job = await queue.add(1);
     const startWorker = async () => {
       const node = await cluster.client();
-      (await node.open(numbers())).work(async (_, run) => {
-        await book(run, log, "flight");
-        await book(run, log, "hotel");
-        await run.step("poison", () => {
-          cluster.kill(node);
-          crashes++;
-          return hang();
-        });
-      });
+      (await node.open(numbers())).work(
+        async (_, run) => {
+          await book(run, log, "flight");
+          await book(run, log, "hotel");
+          await run.step("poison", () => {
+            cluster.kill(node);
+            crashes++;
+            return hang();
+          });
+        },
+        { steps: ["*"] },
+      );
     };
     for (let lost = 1; lost <= 5; lost++) {
       await startWorker();
@@ -111,13 +114,16 @@ it("a job that is cancelled in its sleep is undone, goes no further, and ends on
   withQueue({}, async (queue, cluster) => {
     const log: string[] = [];
     const gate = Promise.withResolvers<void>();
-    queue.work(async (_, run) => {
-      await book(run, log, "flight");
-      await book(run, log, "hotel", () => gate.promise);
-      await run.sleep("wait", 2_000);
-      log.push("awake");
-      await book(run, log, "car");
-    });
+    queue.work(
+      async (_, run) => {
+        await book(run, log, "flight");
+        await book(run, log, "hotel", () => gate.promise);
+        await run.sleep("wait", 2_000);
+        log.push("awake");
+        await book(run, log, "car");
+      },
+      { steps: ["*"] },
+    );
     const job = await queue.add(1);
     await until(queue, cluster, job.id, "sleeping");
     expect(await queue.cancel(job.id)).toBe(true);
@@ -134,18 +140,21 @@ it("a step that a cancellation interrupts is finished with the same key, and the
   withQueue({}, async (queue, cluster) => {
     const charges: string[] = [];
     const refunds: string[] = [];
-    queue.work(async (_, run) => {
-      await run.step(
-        "charge",
-        async ({ idempotencyKey, signal }) => {
-          if (charges.push(idempotencyKey) > 1) return idempotencyKey;
-          await new Promise((resolve) => signal.addEventListener("abort", resolve));
-          throw signal.reason;
-        },
-        { compensate: (key) => refunds.push(key) },
-      );
-      await run.step("ship", () => charges.push("shipped"));
-    });
+    queue.work(
+      async (_, run) => {
+        await run.step(
+          "charge",
+          async ({ idempotencyKey, signal }) => {
+            if (charges.push(idempotencyKey) > 1) return idempotencyKey;
+            await new Promise((resolve) => signal.addEventListener("abort", resolve));
+            throw signal.reason;
+          },
+          { compensate: (key) => refunds.push(key) },
+        );
+        await run.step("ship", () => charges.push("shipped"));
+      },
+      { steps: ["charge", "ship"] },
+    );
     const job = await queue.add(1);
     await cluster.until(() => charges.length === 1);
     await queue.cancel(job.id);
@@ -169,6 +178,7 @@ it.each<[string, () => unknown, RegExp, string[]]>([
     let respond = answer;
     const pay = () => (++calls === 1 ? hang() : respond());
     queue.work((_, run) => run.step("pay", pay, { compensate: () => log.push("refund") }), {
+      steps: ["pay"],
       concurrency: 2,
     });
     const job = await queue.add(1);
@@ -197,12 +207,12 @@ it(
         if (calls === 4) return "paid";
         return calls === 2 ? hang() : Promise.reject(new Error("503"));
       };
-      const handler = (_: number, run: JobRun) =>
+      const handler = (_: number, run: JobRun<"pay">) =>
         run.step("pay", pay, { compensate: () => log.push("refund") });
-      (await node.open(numbers())).work(handler);
+      (await node.open(numbers())).work(handler, { steps: ["pay"] });
       const job = await queue.add(1);
       await cluster.until(() => calls === 2);
-      queue.work(handler);
+      queue.work(handler, { steps: ["pay"] });
       await cluster.until(() => calls === 3);
       await until(queue, cluster, job.id, "sleeping");
       await queue.cancel(job.id);
@@ -215,12 +225,15 @@ it("a step whose result is too large runs once, is reported as not undone, and i
   withQueue({}, async (queue) => {
     const log: string[] = [];
     let length = 300_000;
-    queue.work(async (_, run) => {
-      await book(run, log, "flight");
-      await run.step("hotel", () => log.push("hotel") && "x".repeat(length), {
-        compensate: () => log.push("undo hotel"),
-      });
-    });
+    queue.work(
+      async (_, run) => {
+        await book(run, log, "flight");
+        await run.step("hotel", () => log.push("hotel") && "x".repeat(length), {
+          compensate: () => log.push("undo hotel"),
+        });
+      },
+      { steps: ["*"] },
+    );
     const job = await queue.add(1);
     await expect(queue.waitFor(job)).rejects.toThrow(
       /could not be undone: "hotel".*at most 256 KiB.*fix the cause.*repeats any step that has no result/,
@@ -238,7 +251,10 @@ it(
   { tags: "slow" },
   () =>
     withQueue({ timeoutMs: 500, retry: { attempts: 5 } }, async (queue) => {
-      queue.work((_, run) => book(run, [], "flight", hang).then(refuse), { concurrency: 8 });
+      queue.work((_, run) => book(run, [], "flight", hang).then(refuse), {
+        steps: ["*"],
+        concurrency: 8,
+      });
       await expect(queue.waitFor(await queue.add(1))).rejects.toThrow(/not all steps.*were undone/);
     }),
 );
@@ -246,11 +262,11 @@ it(
 it("an interrupted step that never returns does not keep the other steps from being undone", () =>
   withQueue({ timeoutMs: 500, retry: { attempts: 1 } }, async (queue) => {
     const log: string[] = [];
-    const handler = async (_: number, run: JobRun) => {
+    const handler = async (_: number, run: JobRun<string>) => {
       await book(run, log, "flight");
       await run.step("hotel", hang, { compensate: () => log.push("undo hotel") });
     };
-    queue.work(handler, { concurrency: 4 });
+    queue.work(handler, { steps: ["*"], concurrency: 4 });
     await expect(queue.waitFor(await queue.add(1))).rejects.toThrow(/"hotel"/);
     expect(log).toEqual(["flight", "undo flight 7"]);
   }));
@@ -258,11 +274,14 @@ it("an interrupted step that never returns does not keep the other steps from be
 it("a step that is cancelled between two attempts is neither tried again nor undone", () =>
   withQueue({}, async (queue, cluster) => {
     const log: string[] = [];
-    queue.work(async (_, run) => {
-      await book(run, log, "flight");
-      const fail = () => Promise.reject(new Error(`hotel ${log.push("hotel")}`));
-      await run.step("hotel", fail, { compensate: () => log.push("undo hotel") });
-    });
+    queue.work(
+      async (_, run) => {
+        await book(run, log, "flight");
+        const fail = () => Promise.reject(new Error(`hotel ${log.push("hotel")}`));
+        await run.step("hotel", fail, { compensate: () => log.push("undo hotel") });
+      },
+      { steps: ["*"] },
+    );
     const job = await queue.add(1);
     await until(queue, cluster, job.id, "sleeping");
     await queue.cancel(job.id);
@@ -276,7 +295,7 @@ it(
   () =>
     withQueue({}, async (queue, cluster) => {
       const log: string[] = [];
-      const handler = (undoFlight: () => unknown) => async (_: number, run: JobRun) => {
+      const handler = (undoFlight: () => unknown) => async (_: number, run: JobRun<string>) => {
         await book(run, log, "flight", undoFlight);
         await book(run, log, "hotel");
         refuse();
@@ -289,10 +308,14 @@ it(
           crashed.resolve();
           return hang();
         }),
+        { steps: ["*"] },
       );
       const job = await queue.add(1);
       await crashed.promise;
-      queue.work(handler(() => {}));
+      queue.work(
+        handler(() => {}),
+        { steps: ["*"] },
+      );
       await expect(queue.waitFor(job)).rejects.toThrow(/no cars left/);
       expect(log).toEqual(undone);
     }),
@@ -302,13 +325,16 @@ it("a compensation that fails is retried, lets the others run, and is all that a
   withQueue({ retry: { attempts: 3 } }, async (queue, cluster) => {
     const log: string[] = [];
     let tries = 0;
-    queue.work(async (_, run) => {
-      await book(run, log, "flight");
-      await book(run, log, "hotel", () => {
-        if (++tries <= 3) throw new Error("the hotel does not answer");
-      });
-      await run.sleep("wait", 1e9);
-    });
+    queue.work(
+      async (_, run) => {
+        await book(run, log, "flight");
+        await book(run, log, "hotel", () => {
+          if (++tries <= 3) throw new Error("the hotel does not answer");
+        });
+        await run.sleep("wait", 1e9);
+      },
+      { steps: ["*"] },
+    );
     const job = await queue.add(1);
     await until(queue, cluster, job.id, "sleeping");
     await queue.cancel(job.id);
@@ -325,15 +351,18 @@ it("a job that was undone refuses a retry, and restarts with new idempotency key
     const Labels = defineQueue("labels", { schema: z.number() });
     (await (await cluster.client()).open(Labels)).work((n) => n);
     const keys: string[] = [];
-    queue.work(async (_, run) => {
-      const count = await run.step("charge", (step) => keys.push(step.idempotencyKey), {
-        compensate: () => {},
-      });
-      const label = await run.waitForChild(
-        await run.startChild("label", Labels, count, { id: "l" }),
-      );
-      return count === 1 ? refuse() : label;
-    });
+    queue.work(
+      async (_, run) => {
+        const count = await run.step("charge", (step) => keys.push(step.idempotencyKey), {
+          compensate: () => {},
+        });
+        const label = await run.waitForChild(
+          await run.startChild("label", Labels, count, { id: "l" }),
+        );
+        return count === 1 ? refuse() : label;
+      },
+      { steps: ["charge", "label"] },
+    );
     const job = await queue.add(1);
     await until(queue, cluster, job.id, "failed");
     await expect(queue.retry(job.id)).rejects.toThrow(/steps were undone.*restart\(\)/);
@@ -347,12 +376,15 @@ it("a job that was undone refuses a retry, and restarts with new idempotency key
 it("parallel steps are undone in the reverse order of their ends", () =>
   withQueue({}, async (queue, cluster) => {
     const log: number[] = [];
-    queue.work(async (_, run) => {
-      const slowly = (ms: number) =>
-        run.step(`${ms}`, () => cluster.sleep(ms), { compensate: () => log.push(ms) });
-      await Promise.all([200, 300, 100].map(slowly));
-      refuse();
-    });
+    queue.work(
+      async (_, run) => {
+        const slowly = (ms: number) =>
+          run.step(`${ms}`, () => cluster.sleep(ms), { compensate: () => log.push(ms) });
+        await Promise.all([200, 300, 100].map(slowly));
+        refuse();
+      },
+      { steps: ["*"] },
+    );
     await until(queue, cluster, (await queue.add(1)).id, "failed");
     expect(log).toEqual([300, 200, 100]);
   }));
@@ -360,11 +392,14 @@ it("parallel steps are undone in the reverse order of their ends", () =>
 it("nothing is undone for a job that catches its failure, or is removed", () =>
   withQueue({}, async (queue, cluster) => {
     const log: string[] = [];
-    queue.work(async (ms, run) => {
-      await book(run, log, "flight");
-      await run.step("car", refuse).catch(() => {});
-      await run.sleep("wait", ms);
-    });
+    queue.work(
+      async (ms, run) => {
+        await book(run, log, "flight");
+        await run.step("car", refuse).catch(() => {});
+        await run.sleep("wait", ms);
+      },
+      { steps: ["*"] },
+    );
     await queue.waitFor(await queue.add(1));
     const job = await queue.add(1e9);
     await until(queue, cluster, job.id, "sleeping");
@@ -379,13 +414,16 @@ it.each([
 ])("steps are undone behind a child that %s", (_, value) =>
   withQueue({}, async (queue) => {
     const log: string[] = [];
-    queue.work(async (_, run) => {
-      await run
-        .startChild("twin", numbers(), value, { id: run.id })
-        .catch(() => book(run, log, "flight"));
-      await book(run, log, "hotel");
-      refuse();
-    });
+    queue.work(
+      async (_, run) => {
+        await run
+          .startChild("twin", numbers(), value, { id: run.id })
+          .catch(() => book(run, log, "flight"));
+        await book(run, log, "hotel");
+        refuse();
+      },
+      { steps: ["*"] },
+    );
     await expect(queue.waitFor(await queue.add(1))).rejects.toThrow(/no cars left/);
     expect(log).toEqual(undone);
   }),
@@ -394,14 +432,17 @@ it.each([
 it("a parent hears of its cancelled child only after the child's compensations", () =>
   withQueue({}, async (queue, cluster) => {
     const log: string[] = [];
-    queue.work(async (n, run) => {
-      if (n === 0) {
-        await book(run, log, "flight", () => cluster.sleep(1_000));
-        return run.sleep("wait", 1e9);
-      }
-      const child = await run.startChild("trip", numbers(), 0, { id: "child" });
-      return run.waitForChild(child).catch((error) => [error.code, ...log]);
-    });
+    queue.work(
+      async (n, run) => {
+        if (n === 0) {
+          await book(run, log, "flight", () => cluster.sleep(1_000));
+          return run.sleep("wait", 1e9);
+        }
+        const child = await run.startChild("trip", numbers(), 0, { id: "child" });
+        return run.waitForChild(child).catch((error) => [error.code, ...log]);
+      },
+      { steps: ["*"] },
+    );
     const job = await queue.add(1);
     await until(queue, cluster, "child", "sleeping");
     await queue.cancel("child");
@@ -413,17 +454,22 @@ async function cancelAfterDeploy(
   queue: Queue<number>,
   cluster: Cluster,
   log: string[],
-  release: (run: JobRun) => Promise<unknown>,
+  release: (run: JobRun<string>) => Promise<unknown>,
 ) {
-  const old = queue.work(async (_, run) => {
-    await book(run, log, "flight");
-    await book(run, log, "hotel");
-    await run.sleep("wait", 1e9);
-  });
+  const old = queue.work(
+    async (_, run) => {
+      await book(run, log, "flight");
+      await book(run, log, "hotel");
+      await run.sleep("wait", 1e9);
+    },
+    { steps: ["*"] },
+  );
   const job = await queue.add(1);
   await until(queue, cluster, job.id, "sleeping");
   await old.close();
-  const worker = queue.work((_, run) => release(run).then(() => run.sleep("wait", 1e9)));
+  const worker = queue.work((_, run) => release(run).then(() => run.sleep("wait", 1e9)), {
+    steps: ["*"],
+  });
   const declined = nextDecline(worker);
   declined.catch(() => {});
   await queue.cancel(job.id);
@@ -447,18 +493,18 @@ it("steps that a later release has added are skipped on the way to a compensatio
 it("a step that a later release has added and not finished does not hide the steps after it", () =>
   withQueue({}, async (queue, cluster) => {
     const log: string[] = [];
-    const release = (isNew: boolean) => async (_: number, run: JobRun) => {
+    const release = (isNew: boolean) => async (_: number, run: JobRun<string>) => {
       await book(run, log, "flight");
       const compensate = () => log.push("undo insurance");
       if (isNew) await run.step("insurance", () => cluster.sleep(1_000), { compensate });
       await book(run, log, "hotel");
       await run.sleep("wait", 1e9);
     };
-    const old = queue.work(release(false));
+    const old = queue.work(release(false), { steps: ["*"] });
     const job = await queue.add(1);
     await until(queue, cluster, job.id, "sleeping");
     await old.close();
-    queue.work(release(true));
+    queue.work(release(true), { steps: ["*"] });
     await queue.promote(job.id);
     await cluster.sleep(500);
     await queue.cancel(job.id);
@@ -466,7 +512,7 @@ it("a step that a later release has added and not finished does not hide the ste
     expect(log).toEqual(["flight", "hotel", "undo insurance", "undo hotel 7", "undo flight 7"]);
   }));
 
-it.each<[string, (run: JobRun) => Promise<unknown>, RegExp]>([
+it.each<[string, (run: JobRun<string>) => Promise<unknown>, RegExp]>([
   [
     "uses the result of a new step",
     async (run) => (await run.step("lookup", () => ({ rate: 1 }))).rate,
@@ -498,11 +544,11 @@ it.each<[string, (run: JobRun) => Promise<unknown>, RegExp]>([
 it("a step that a release has removed is undone after its rollback, without a command", () =>
   withQueue({}, async (queue, cluster) => {
     const log: string[] = [];
-    const release = (run: JobRun) => book(run, log, "flight");
+    const release = (run: JobRun<string>) => book(run, log, "flight");
     const { job, worker, declined } = await cancelAfterDeploy(queue, cluster, log, release);
     expect(await declined).toMatch(/"hotel".*did not reach/);
     await worker.close();
-    queue.work((_, run) => release(run).then(() => book(run, log, "hotel")));
+    queue.work((_, run) => release(run).then(() => book(run, log, "hotel")), { steps: ["*"] });
     await expect(queue.waitFor(job)).rejects.toMatchObject({ code: "JOB_CANCELLED" });
     expect(log).toEqual(undone);
   }));
@@ -513,10 +559,13 @@ it(
   () =>
     withQueue({}, async (queue, cluster) => {
       const Verdict = defineSignal("verdict", { schema: z.boolean() });
-      queue.work(async (_, run) => {
-        await book(run, [], "flight");
-        return (await run.waitForSignal(Verdict)).value ? "approved" : refuse();
-      });
+      queue.work(
+        async (_, run) => {
+          await book(run, [], "flight");
+          return (await run.waitForSignal(Verdict)).value ? "approved" : refuse();
+        },
+        { steps: ["*"] },
+      );
       const job = await queue.add(1);
       await queue.signal(job.id, Verdict, false);
       await until(queue, cluster, job.id, "failed");
@@ -531,10 +580,13 @@ it("a cancelled job is undone, even if its assignments come too late before and 
   withQueue({}, async (queue, cluster) => {
     const log: string[] = [];
     const node = await cluster.client();
-    (await node.open(numbers())).work(async (_, run) => {
-      await book(run, log, "hotel");
-      await run.sleep("nap", 1_000);
-    });
+    (await node.open(numbers())).work(
+      async (_, run) => {
+        await book(run, log, "hotel");
+        await run.sleep("nap", 1_000);
+      },
+      { steps: ["*"] },
+    );
     const { id } = await queue.add(1);
     await until(queue, cluster, id, "sleeping");
     await queue.pause();
@@ -567,10 +619,13 @@ it(
         new Promise(
           (_, reject) => signals.push(signal) && signal.addEventListener("abort", reject),
         );
-      queue.work(async (_, run) => {
-        await book(run, log, "flight");
-        await run.step("hotel", hotel, { compensate: () => log.push("undo hotel") });
-      });
+      queue.work(
+        async (_, run) => {
+          await book(run, log, "flight");
+          await run.step("hotel", hotel, { compensate: () => log.push("undo hotel") });
+        },
+        { steps: ["*"] },
+      );
       const job = await queue.add(1);
       await cluster.until(() => signals.length === 1);
       await queue.cancel(job.id);

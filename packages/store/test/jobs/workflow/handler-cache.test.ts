@@ -15,10 +15,13 @@ describe("a full cache", () => {
     return withQueue({ retry }, async (queue, cluster) => {
       const node = await cluster.client();
       const settled: number[] = [];
-      (await node.open(numbers({ retry }))).work(async (n, run) => {
-        await using _lock = n === 1 ? await node.lock("account") : undefined;
-        return await run.step("call", failOnce).finally(() => settled.push(n));
-      });
+      (await node.open(numbers({ retry }))).work(
+        async (n, run) => {
+          await using _lock = n === 1 ? await node.lock("account") : undefined;
+          return await run.step("call", failOnce).finally(() => settled.push(n));
+        },
+        { steps: ["call"] },
+      );
       const jobs = await Promise.all([1, 2, 3, 4].map((n) => queue.add(n)));
       await cluster.sleep(3_000);
       expect(await queue.counts()).toMatchObject({ sleeping: 4 });
@@ -37,15 +40,18 @@ describe("a full cache", () => {
       const parked = Promise.withResolvers<void>();
       const handedOver: number[] = [];
       let isLocked = false;
-      (await node.open(numbers({ retry }))).work(async (n, run) => {
-        run.signal.addEventListener("abort", () => handedOver.push(n));
-        const calling = run.step("call", failOnce);
-        if (n !== 1) return calling;
-        await Promise.race([calling, parked.promise]);
-        await using _lock = await node.lock("account");
-        isLocked = true;
-        return await calling;
-      });
+      (await node.open(numbers({ retry }))).work(
+        async (n, run) => {
+          run.signal.addEventListener("abort", () => handedOver.push(n));
+          const calling = run.step("call", failOnce);
+          if (n !== 1) return calling;
+          await Promise.race([calling, parked.promise]);
+          await using _lock = await node.lock("account");
+          isLocked = true;
+          return await calling;
+        },
+        { steps: ["call"] },
+      );
       const holder = await queue.add(1);
       await untilState(queue, cluster, holder.id, "sleeping");
       parked.resolve();
@@ -58,12 +64,15 @@ describe("a full cache", () => {
   it("lets a handler go on whose failing step has lost a race", () => {
     lowerLimits(queueLimits, { cachedHandlers: 1 });
     return withQueue({ retry }, async (queue, cluster) => {
-      queue.work(async (n, run) => {
-        if (n === 1) return run.step("call", failOnce);
-        await Promise.race([run.step("call", failOnce), run.step("mirror", () => 1)]);
-        await cluster.sleep(200);
-        return run.step("ship", () => "shipped");
-      });
+      queue.work(
+        async (n, run) => {
+          if (n === 1) return run.step("call", failOnce);
+          await Promise.race([run.step("call", failOnce), run.step("mirror", () => 1)]);
+          await cluster.sleep(200);
+          return run.step("ship", () => "shipped");
+        },
+        { steps: ["call", "mirror", "ship"] },
+      );
       await queue.add(1);
       expect(await cluster.within(2_000, queue.waitFor(await queue.add(2)))).toBe("shipped");
     });
@@ -74,10 +83,13 @@ describe("a full cache", () => {
     return withQueue({ retry }, async (queue, cluster) => {
       const { log, lines } = recordingLogger();
       const node = await cluster.client({ log });
-      (await node.open(numbers({ retry }))).work(async (n, run) => {
-        await using _lock = await node.lock(`account-${n}`);
-        await run.step("call", failOnce);
-      });
+      (await node.open(numbers({ retry }))).work(
+        async (n, run) => {
+          await using _lock = await node.lock(`account-${n}`);
+          await run.step("call", failOnce);
+        },
+        { steps: ["call"] },
+      );
       const jobs = await Promise.all([1, 2, 3].map((n) => queue.add(n)));
       await cluster.sleep(3_000);
       expect(await queue.counts()).toMatchObject({ sleeping: 2, waiting: 1 });
@@ -90,7 +102,7 @@ describe("a full cache", () => {
     lowerLimits(queueLimits, { cachedHandlers: 1 });
     return withQueue({}, async (queue) => {
       const starts: number[] = [];
-      queue.work((n, run) => starts.push(n) && run.sleep("nap", 1_000));
+      queue.work((n, run) => starts.push(n) && run.sleep("nap", 1_000), { steps: ["nap"] });
       for (const job of [await queue.add(1), await queue.add(2)]) await queue.waitFor(job);
       expect(starts).toEqual([1, 2, 2]);
     });
@@ -105,11 +117,14 @@ describe("a full cache", () => {
       const node = await cluster.client();
       const queue = await node.open(defineQueue("texts", { schema: z.string() }));
       const starts: string[] = [];
-      queue.work(async (text, run) => {
-        starts.push(run.id);
-        await run.step("copy", () => text);
-        await run.sleep("nap", 1_000);
-      });
+      queue.work(
+        async (text, run) => {
+          starts.push(run.id);
+          await run.step("copy", () => text);
+          await run.sleep("nap", 1_000);
+        },
+        { steps: ["copy", "nap"] },
+      );
       const add = (id: string) => queue.add("x".repeat(100_000), { id });
       for (const job of [await add("a"), await add("b")]) await queue.waitFor(job);
       await queue.waitFor(await add("c"));
@@ -122,10 +137,13 @@ it.each([1, 3])("short sleeps cause no replay among %i workers, but a long sleep
   withQueue({}, async (queue, cluster) => {
     let starts = 0;
     for (let at = 0; at < workers; at++) {
-      queue.work(async (_, run) => {
-        starts++;
-        for (const ms of [0, 10, 70, 500, 2_000, 11_000]) await run.sleep(`${ms}`, ms);
-      });
+      queue.work(
+        async (_, run) => {
+          starts++;
+          for (const ms of [0, 10, 70, 500, 2_000, 11_000]) await run.sleep(`${ms}`, ms);
+        },
+        { steps: ["*"] },
+      );
     }
     await untilWorkers(queue, cluster, workers);
     await queue.waitFor(await queue.add(1));
@@ -138,13 +156,13 @@ it("replayEveryStep replays after every sleep, even one that is over at once or 
     let starts = 0;
     const job = await queue.add(1);
     await queue.signal(job.id, Approval, "ann");
-    const handler = async (_: number, run: JobRun) => {
+    const handler = async (_: number, run: JobRun<string>) => {
       starts++;
       for (const ms of [0, 100]) await run.sleep(`${ms}`, ms);
       await run.waitForSignal(Approval);
       await run.sleep("last", 100);
     };
-    queue.work(handler, { replayEveryStep: true });
+    queue.work(handler, { steps: ["*"], replayEveryStep: true });
     await queue.waitFor(job);
     expect(starts).toBe(4);
   }));
@@ -153,11 +171,11 @@ describe.each([false, true])("a short sleep (replayEveryStep: %s)", (replayEvery
   it("frees its slot, keeps its key, stops the timeout, and ends behind urgent jobs", () =>
     withQueue({ timeoutMs: 1_500 }, async (queue, cluster) => {
       const ends: number[] = [];
-      const handler = async (n: number, run: JobRun) => {
+      const handler = async (n: number, run: JobRun<"nap">) => {
         await (n === 1 ? run.sleep("nap", 500) : cluster.sleep(1_000));
         ends.push(n);
       };
-      queue.work(handler, { replayEveryStep });
+      queue.work(handler, { steps: ["nap"], replayEveryStep });
       const job = await queue.add(1, { key: "ann" });
       await untilState(queue, cluster, job.id, "sleeping");
       const last = await queue.add(2, { key: "ann" });
@@ -170,14 +188,14 @@ describe.each([false, true])("a short sleep (replayEveryStep: %s)", (replayEvery
   it("outlasts a promotion, and does not continue after a cancellation and a restart", () =>
     withQueue({}, async (queue, cluster) => {
       const log: string[] = [];
-      const handler = async (_: number, run: JobRun) => {
+      const handler = async (_: number, run: JobRun<"charge" | "nap">) => {
         await run.step("charge", () => log.push("charge"), {
           compensate: () => log.push("refund"),
         });
         await run.sleep("nap", 3_000);
         log.push("woken");
       };
-      queue.work(handler, { replayEveryStep });
+      queue.work(handler, { steps: ["charge", "nap"], replayEveryStep });
       const { id } = await queue.add(1);
       await untilState(queue, cluster, id, "sleeping");
       await queue.promote(id);
@@ -192,13 +210,13 @@ describe.each([false, true])("a short sleep (replayEveryStep: %s)", (replayEvery
   it.each(["close", "kill"])("ends in time on another worker after a %s", (how) =>
     withQueue({}, async (queue, cluster) => {
       const signals: AbortSignal[] = [];
-      const handler = (_: number, run: JobRun) =>
+      const handler = (_: number, run: JobRun<"nap">) =>
         signals.push(run.signal) && run.sleep("nap", 1_000);
       const node = await cluster.client();
-      const old = (await node.open(numbers())).work(handler, { replayEveryStep });
+      const old = (await node.open(numbers())).work(handler, { steps: ["nap"], replayEveryStep });
       const job = await queue.add(1);
       await untilState(queue, cluster, job.id, "sleeping");
-      queue.work(handler);
+      queue.work(handler, { steps: ["nap"] });
       if (how === "close") await old.close();
       else cluster.kill(node);
       await cluster.within(1_200, queue.waitFor(job));

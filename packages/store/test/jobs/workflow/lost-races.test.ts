@@ -17,17 +17,20 @@ it.each(Object.keys(entries) as Entry[])(
   (entry) =>
     withQueue({}, async (queue, cluster) => {
       const rounds: number[] = [];
-      queue.work(async (_, run) => {
-        const limit = entries[entry](run.sleep("limit", 5_000));
-        let round = 0;
-        const work = () => cluster.sleep(1_000).then(() => "worked");
-        for (; await Promise.race([limit, run.step(`${round}`, work)]); round++)
-          await cluster.sleep(100); // any call that is not a step
-        rounds.push(round);
-        await run.step("book", () => {}, { compensate: () => {} });
-        await run.sleep("replay", 100_000);
-        refuse();
-      });
+      queue.work(
+        async (_, run) => {
+          const limit = entries[entry](run.sleep("limit", 5_000));
+          let round = 0;
+          const work = () => cluster.sleep(1_000).then(() => "worked");
+          for (; await Promise.race([limit, run.step(`${round}`, work)]); round++)
+            await cluster.sleep(100); // any call that is not a step
+          rounds.push(round);
+          await run.step("book", () => {}, { compensate: () => {} });
+          await run.sleep("replay", 100_000);
+          refuse();
+        },
+        { steps: ["*"] },
+      );
       await expect(queue.waitFor(await queue.add(1))).rejects.toThrow("refused");
       expect(rounds).toEqual([4, 4, 4]);
     }),
@@ -35,12 +38,15 @@ it.each(Object.keys(entries) as Entry[])(
 
 it("a handler goes on while its only wait has lost a race at once", () =>
   withQueue({}, async (queue, cluster) => {
-    queue.work(async (_, run) => {
-      const done = run.step("quick", () => "done");
-      await done;
-      const winner = await Promise.race([done, run.sleep("limit", 86_400_000)]);
-      await cluster.sleep(500);
-      return winner;
-    });
+    queue.work(
+      async (_, run) => {
+        const done = run.step("quick", () => "done");
+        await done;
+        const winner = await Promise.race([done, run.sleep("limit", 86_400_000)]);
+        await cluster.sleep(500);
+        return winner;
+      },
+      { steps: ["quick", "limit"] },
+    );
     expect(await cluster.within(2_000, queue.waitFor(await queue.add(1)))).toBe("done");
   }));

@@ -12,12 +12,15 @@ describe("code around a step", () => {
     withQueue({}, async (queue, cluster) => {
       const node = await cluster.client();
       const log: string[] = [];
-      (await node.open(numbers())).work(async (n, run) => {
-        await using _lock = await node.lock("account");
-        log.push(`enter ${n}`);
-        await run.step("charge", failOnce);
-        log.push(`leave ${n}`);
-      });
+      (await node.open(numbers())).work(
+        async (n, run) => {
+          await using _lock = await node.lock("account");
+          log.push(`enter ${n}`);
+          await run.step("charge", failOnce);
+          log.push(`leave ${n}`);
+        },
+        { steps: ["charge"] },
+      );
       for (const job of [await queue.add(1), await queue.add(2, { id: "2" })])
         await queue.waitFor(job);
       expect(log).toEqual(["enter 1", "leave 1", "enter 2", "leave 2"]);
@@ -36,7 +39,7 @@ describe("code around a step", () => {
         queue.work(
           (n, run) =>
             Promise.all(["a", "b"].map((name) => limit(() => run.step(name, perform(n))))),
-          { concurrency: 4 },
+          { steps: ["*"], concurrency: 4 },
         );
         await untilState(queue, cluster, (await queue.add(1, { id: "1" })).id, "sleeping");
         await queue.cancel("1");
@@ -58,11 +61,14 @@ describe("code around a step", () => {
             await using _lock = await node.lock("account");
             return await task();
           });
-        (await node.open(numbers())).work(async (_, run) => {
-          const compensate = () => guarded(async () => log.push("refund"));
-          await guarded(() => run.step("charge", () => log.push("charge"), { compensate }));
-          refuse();
-        });
+        (await node.open(numbers())).work(
+          async (_, run) => {
+            const compensate = () => guarded(async () => log.push("refund"));
+            await guarded(() => run.step("charge", () => log.push("charge"), { compensate }));
+            refuse();
+          },
+          { steps: ["charge"] },
+        );
         await expect(cluster.within(5_000, queue.waitFor(await queue.add(1)))).rejects.toThrow(
           "refused",
         );
@@ -77,16 +83,19 @@ describe("code around a step", () => {
       withQueue({}, async (queue, cluster) => {
         const node = await cluster.client();
         const log: string[] = [];
-        const book = (run: JobRun, name: string) =>
+        const book = (run: JobRun<string>, name: string) =>
           run.step(name, () => {}, { compensate: () => log.push(name) });
-        (await node.open(numbers())).work(async (_, run) => {
-          await book(run, "charge");
-          {
-            await using _lock = await node.lock("dock", { waitMs });
-            await book(run, "ship");
-          }
-          await run.waitForSignal(Approval);
-        });
+        (await node.open(numbers())).work(
+          async (_, run) => {
+            await book(run, "charge");
+            {
+              await using _lock = await node.lock("dock", { waitMs });
+              await book(run, "ship");
+            }
+            await run.waitForSignal(Approval);
+          },
+          { steps: ["*"] },
+        );
         const job = await queue.add(1);
         await untilState(queue, cluster, job.id, "sleeping");
         const lock = await node.lock("dock");
@@ -98,7 +107,7 @@ describe("code around a step", () => {
       }),
   );
 
-  it.each<[string, (run: JobRun) => Promise<unknown>]>([
+  it.each<[string, (run: JobRun<string>) => Promise<unknown>]>([
     ["a sleep", (run) => run.sleep("nap", 1)],
     ["a signal that has arrived", (run) => run.waitForSignal(Approval)],
     ["a child", async (run) => run.waitForChild(await run.startChild("c", numbers(), 0))],
@@ -107,11 +116,14 @@ describe("code around a step", () => {
       const job = await queue.add(1);
       await queue.signal(job.id, Approval, "ann");
       const node = await cluster.client();
-      (await node.open(numbers())).work(async (isParent, run) => {
-        if (!isParent) return;
-        await using _lock = await node.lock("account");
-        await wait(run);
-      });
+      (await node.open(numbers())).work(
+        async (isParent, run) => {
+          if (!isParent) return;
+          await using _lock = await node.lock("account");
+          await wait(run);
+        },
+        { steps: ["*"] },
+      );
       await expect(queue.waitFor(job)).rejects.toThrow(/holds the lock "account".*key/);
       await node.lock("account", { waitMs: 1_000 });
     }),
@@ -123,15 +135,18 @@ describe("code around a step", () => {
     () =>
       withQueue({}, async (queue, cluster) => {
         const node = await cluster.client();
-        (await node.open(numbers())).work(async (_, run) => {
-          await (await node.lock("account")).release();
-          const locked = run.step("locked", async () => {
-            await using _lock = await node.lock("account");
-            await cluster.sleep(500);
-          });
-          await Promise.all([locked, run.sleep("nap", 100)]);
-          return "done";
-        });
+        (await node.open(numbers())).work(
+          async (_, run) => {
+            await (await node.lock("account")).release();
+            const locked = run.step("locked", async () => {
+              await using _lock = await node.lock("account");
+              await cluster.sleep(500);
+            });
+            await Promise.all([locked, run.sleep("nap", 100)]);
+            return "done";
+          },
+          { steps: ["locked", "nap"] },
+        );
         expect(await queue.waitFor(await queue.add(1))).toBe("done");
       }),
   );
@@ -142,15 +157,18 @@ describe("a step that waits for its next attempt", () => {
     withQueue({}, async (queue, cluster) => {
       const log: string[] = [];
       let handlers = 0;
-      queue.work(async (n, run) => {
-        handlers++;
-        await run.step("call", async (step) => {
-          log.push(`start ${n}`);
-          await cluster.sleep(n === 1 ? 1 : 3_000);
-          log.push(`end ${n}`);
-          if (n === 1) failOnce(step);
-        });
-      });
+      queue.work(
+        async (n, run) => {
+          handlers++;
+          await run.step("call", async (step) => {
+            log.push(`start ${n}`);
+            await cluster.sleep(n === 1 ? 1 : 3_000);
+            log.push(`end ${n}`);
+            if (n === 1) failOnce(step);
+          });
+        },
+        { steps: ["call"] },
+      );
       const jobs = await Promise.all([1, 2, 3].map((n) => queue.add(n)));
       for (const job of jobs) await queue.waitFor(job);
       expect(log).toEqual([1, 2, 1, 3].flatMap((n) => [`start ${n}`, `end ${n}`]));
@@ -164,11 +182,14 @@ describe("a step that waits for its next attempt", () => {
     () =>
       withQueue({ perKey: { concurrency: 2 } }, async (queue, cluster) => {
         const node = await cluster.client();
-        (await node.open(numbers({ perKey: { concurrency: 2 } }))).work(async (n, run) => {
-          if (n === 1) return run.sleep("nap", 500);
-          await using _lock = await node.lock("account");
-          await run.step("call", failOnce);
-        });
+        (await node.open(numbers({ perKey: { concurrency: 2 } }))).work(
+          async (n, run) => {
+            if (n === 1) return run.sleep("nap", 500);
+            await using _lock = await node.lock("account");
+            await run.step("call", failOnce);
+          },
+          { steps: ["nap", "call"] },
+        );
         const earlier = await queue.add(1, { key: "ann" });
         const parked = await queue.add(2, { key: "ann" });
         await untilState(queue, cluster, parked.id, "sleeping");
@@ -182,7 +203,7 @@ describe("a step that waits for its next attempt", () => {
     { tags: "slow" },
     () =>
       withQueue({ timeoutMs: 2_000, retry: { attempts: 2 } }, async (queue, cluster) => {
-        queue.work((_, run) => run.step("call", failOnce));
+        queue.work((_, run) => run.step("call", failOnce), { steps: ["call"] });
         const job = await queue.add(1);
         await untilState(queue, cluster, job.id, "sleeping");
         await queue.pause();
@@ -200,11 +221,13 @@ describe("a step that waits for its next attempt", () => {
     () =>
       withQueue({ retry: { backoffMs: 30_000 } }, async (queue, cluster) => {
         const node = await cluster.client();
-        (await node.open(numbers())).work((_, run) => run.step("call", failOnce));
+        (await node.open(numbers())).work((_, run) => run.step("call", failOnce), {
+          steps: ["call"],
+        });
         const job = await queue.add(1);
         await untilState(queue, cluster, job.id, "sleeping");
         cluster.kill(node);
-        queue.work((_, run) => run.step("call", failOnce));
+        queue.work((_, run) => run.step("call", failOnce), { steps: ["call"] });
         expect(await queue.waitFor(job)).toBe(2);
         expect(await queue.get(job.id)).toMatchObject({ losses: 0 });
       }),
@@ -213,11 +236,13 @@ describe("a step that waits for its next attempt", () => {
   it("pays no attempt for being told to wait, and can pause its queue", { tags: "slow" }, () =>
     withQueue({ retry: { attempts: 1 } }, async (queue, cluster) => {
       let calls = 0;
-      queue.work((_, run) =>
-        run.step("call", ({ attempt }) => {
-          if (++calls > 3) return attempt;
-          throw new RetryLaterError("429", { delayMs: 10_000, pauseQueue: true });
-        }),
+      queue.work(
+        (_, run) =>
+          run.step("call", ({ attempt }) => {
+            if (++calls > 3) return attempt;
+            throw new RetryLaterError("429", { delayMs: 10_000, pauseQueue: true });
+          }),
+        { steps: ["call"] },
       );
       const job = await queue.add(1);
       await untilState(queue, cluster, job.id, "sleeping");
@@ -234,11 +259,14 @@ describe("a step", () => {
     () =>
       withQueue({}, async (queue) => {
         const signals: AbortSignal[] = [];
-        queue.work(async (_, run) => {
-          const options = { timeoutMs: 500, retry: { attempts: 2 } };
-          const first = run.step("first", (step) => signals.push(step.signal) && hang(), options);
-          return first.catch((error) => run.step("second", () => error.cause.code));
-        });
+        queue.work(
+          async (_, run) => {
+            const options = { timeoutMs: 500, retry: { attempts: 2 } };
+            const first = run.step("first", (step) => signals.push(step.signal) && hang(), options);
+            return first.catch((error) => run.step("second", () => error.cause.code));
+          },
+          { steps: ["first", "second"] },
+        );
         expect(await queue.waitFor(await queue.add(1))).toBe("TIMEOUT");
         expect(signals.map(({ reason }) => reason.code)).toEqual(["TIMEOUT", "TIMEOUT"]);
       }),
@@ -248,16 +276,19 @@ describe("a step", () => {
     withQueue({}, async (queue, cluster) => {
       const log: string[] = [];
       let charge: () => unknown = hang;
-      queue.work(async (_, run) => {
-        const options = {
-          timeoutMs: 500,
-          retry: { attempts: 2 },
-          compensate: () => log.push("refund"),
-        };
-        await run
-          .step("charge", () => charge(), options)
-          .catch(() => run.step("other", () => log.push("other")));
-      });
+      queue.work(
+        async (_, run) => {
+          const options = {
+            timeoutMs: 500,
+            retry: { attempts: 2 },
+            compensate: () => log.push("refund"),
+          };
+          await run
+            .step("charge", () => charge(), options)
+            .catch(() => run.step("other", () => log.push("other")));
+        },
+        { steps: ["charge", "other"] },
+      );
       const job = await queue.add(1);
       await expect(queue.waitFor(job)).rejects.toThrow(/"charge".*may have had an effect/);
       charge = () => "paid";
@@ -279,13 +310,16 @@ describe("a step", () => {
         const thrown = Object.assign(new TypeError("declined", { cause }), fields, {
           body: "x".repeat(9_000),
         });
-        queue.work(async (_, run) => {
-          const charging = run.step("charge", () => Promise.reject(thrown), {
-            retry: { attempts: 1 },
-          });
-          await charging.catch((error: MosaikError) => seen.push(error.cause));
-          await run.sleep("pause", 11_000);
-        });
+        queue.work(
+          async (_, run) => {
+            const charging = run.step("charge", () => Promise.reject(thrown), {
+              retry: { attempts: 1 },
+            });
+            await charging.catch((error: MosaikError) => seen.push(error.cause));
+            await run.sleep("pause", 11_000);
+          },
+          { steps: ["charge", "pause"] },
+        );
         await queue.waitFor(await queue.add(1));
         expect(seen).toHaveLength(2);
         for (const error of seen as Error[]) {
@@ -306,17 +340,22 @@ describe("a step", () => {
 
   it("has an idempotency key that fits into a header, whatever its name and its job's id are", () =>
     withQueue({}, async (queue) => {
-      queue.work((_, run) => run.step("Łukasz".repeat(30), (step) => step.idempotencyKey));
+      queue.work((_, run) => run.step("Łukasz".repeat(30), (step) => step.idempotencyKey), {
+        steps: ["*"],
+      });
       const job = await queue.add(1, { id: "y".repeat(256) });
       expect(await queue.waitFor(job)).toMatch(/^[0-9a-f]{32}$/);
     }));
 
   it("that nobody awaits gets all its attempts, and fails its job if it fails", () =>
     withQueue({}, async (queue) => {
-      queue.work(async (n, run) => {
-        void run.step("charge", n === 1 ? failOnce : refuse);
-        return run.step("ship", () => "shipped");
-      });
+      queue.work(
+        async (n, run) => {
+          void run.step("charge", n === 1 ? failOnce : refuse);
+          return run.step("ship", () => "shipped");
+        },
+        { steps: ["charge", "ship"] },
+      );
       const job = await queue.add(1);
       expect(await queue.waitFor(job)).toBe("shipped");
       expect(await timeline(queue, job.id)).toEqual(["charge completed", "ship completed"]);
@@ -326,14 +365,17 @@ describe("a step", () => {
   it("that has lost a race is undone if the job then fails", { tags: "slow" }, () =>
     withQueue({}, async (queue, cluster) => {
       const log: string[] = [];
-      queue.work(async (_, run) => {
-        const charge = () => cluster.sleep(60_000).then(() => log.push("charge"));
-        await Promise.race([
-          run.step("charge", charge, { compensate: () => log.push("refund") }),
-          run.sleep("limit", 200),
-        ]);
-        refuse();
-      });
+      queue.work(
+        async (_, run) => {
+          const charge = () => cluster.sleep(60_000).then(() => log.push("charge"));
+          await Promise.race([
+            run.step("charge", charge, { compensate: () => log.push("refund") }),
+            run.sleep("limit", 200),
+          ]);
+          refuse();
+        },
+        { steps: ["charge", "limit"] },
+      );
       await expect(queue.waitFor(await queue.add(1))).rejects.toThrow("refused");
       expect(log).toEqual(["charge", "refund"]);
     }),
@@ -346,13 +388,16 @@ describe("a signal", () => {
       const job = await queue.add(1);
       await queue.signal(job.id, Cancel, 7);
       await queue.signal(job.id, Approval, "ann");
-      queue.work(async (_, run) => {
-        const signals = { approval: Approval, cancel: Cancel };
-        const outcomes = [];
-        for (const name of ["a", "b", "c"])
-          outcomes.push(await run.race(name, signals, { timeoutMs: 1_000 }));
-        return outcomes;
-      });
+      queue.work(
+        async (_, run) => {
+          const signals = { approval: Approval, cancel: Cancel };
+          const outcomes = [];
+          for (const name of ["a", "b", "c"])
+            outcomes.push(await run.race(name, signals, { timeoutMs: 1_000 }));
+          return outcomes;
+        },
+        { steps: ["*"] },
+      );
       expect(await queue.waitFor(job)).toEqual([
         { winner: "cancel", value: 7 },
         { winner: "approval", value: "ann" },
@@ -363,10 +408,12 @@ describe("a signal", () => {
   it("that its job never receives is logged, counted and listed", () =>
     withQueue({}, async (queue, cluster) => {
       const { log, lines } = recordingLogger();
-      (await (await cluster.client({ log })).open(numbers())).work((_, run) =>
-        run.step("mail", () =>
-          queue.signal(run.id, Approval, "late").then(() => cluster.sleep(100)),
-        ),
+      (await (await cluster.client({ log })).open(numbers())).work(
+        (_, run) =>
+          run.step("mail", () =>
+            queue.signal(run.id, Approval, "late").then(() => cluster.sleep(100)),
+          ),
+        { steps: ["mail"] },
       );
       const job = await queue.add(1);
       await queue.waitFor(job);
@@ -385,13 +432,18 @@ describe("a signal", () => {
   it("that a release cannot read waits for one that can", () =>
     withQueue({}, async (queue) => {
       const Stricter = defineSignal("approval", { schema: z.email() });
-      const bad = queue.work((_, run) => run.waitForSignal(Stricter, { timeoutMs: 5_000 }));
+      const bad = queue.work((_, run) => run.waitForSignal(Stricter, { timeoutMs: 5_000 }), {
+        steps: ["approval"],
+      });
       const declined = nextDecline(bad);
       const job = await queue.add(1);
       await queue.signal(job.id, Approval, "ann");
       expect(await declined).toContain('cannot read the signal "approval"');
       await bad.close();
-      queue.work(async (_, run) => (await run.waitForSignal(Approval, { timeoutMs: 5_000 })).value);
+      queue.work(
+        async (_, run) => (await run.waitForSignal(Approval, { timeoutMs: 5_000 })).value,
+        { steps: ["approval"] },
+      );
       expect(await queue.waitFor(job)).toBe("ann");
     }));
 });
@@ -400,7 +452,7 @@ describe("a closing worker", () => {
   it("hands a workflow over between two steps, and lets its finally block run", () =>
     withQueue({ retry: { attempts: 1 } }, async (queue, cluster) => {
       const log: string[] = [];
-      const handler = (who: string) => async (_: number, run: JobRun) => {
+      const handler = (who: string) => async (_: number, run: JobRun<string>) => {
         try {
           for (const name of ["a", "b", "c"])
             await run.step(name, () => cluster.sleep(1_000).then(() => log.push(`${who} ${name}`)));
@@ -409,10 +461,10 @@ describe("a closing worker", () => {
         }
       };
       const node = await cluster.client();
-      const old = (await node.open(numbers())).work(handler("old"));
+      const old = (await node.open(numbers())).work(handler("old"), { steps: ["*"] });
       const job = await queue.add(1);
       await cluster.until(() => old.running === 1);
-      queue.work(handler("new"));
+      queue.work(handler("new"), { steps: ["*"] });
       await cluster.within(2_000, node.close());
       await queue.waitFor(job);
       expect(log).toEqual(["old a", "old is done", "new b", "new c", "new is done"]);
@@ -421,18 +473,18 @@ describe("a closing worker", () => {
 
   it("hands over during a backoff, and takes no fallback for that", { tags: "slow" }, () =>
     withQueue({ retry: { backoffMs: 60_000 } }, async (queue, cluster) => {
-      const handler = (_: number, run: JobRun) =>
+      const handler = (_: number, run: JobRun<"call" | "fallback">) =>
         run.step("call", failOnce).catch(() => run.step("fallback", () => "fallback"));
-      const old = queue.work(handler);
+      const old = queue.work(handler, { steps: ["call", "fallback"] });
       const job = await queue.add(1);
       await untilState(queue, cluster, job.id, "sleeping");
       await cluster.within(1_000, old.close());
-      queue.work(handler);
+      queue.work(handler, { steps: ["call", "fallback"] });
       expect(await queue.waitFor(job)).toBe(2);
     }),
   );
 
-  it.each<[string, (run: JobRun) => Promise<unknown>]>([
+  it.each<[string, (run: JobRun<string>) => Promise<unknown>]>([
     ["looks for a step to undo", (run) => run.waitForSignal(Approval)],
     [
       "waits for the next attempt of an interrupted step",
@@ -440,12 +492,14 @@ describe("a closing worker", () => {
     ],
   ])("hands over at once while it %s", (_, handler) =>
     withQueue({ retry: { backoffMs: 30_000 } }, async (queue, cluster) => {
-      const old = queue.work((_, run) => run.step("charge", hang, { compensate: () => {} }));
+      const old = queue.work((_, run) => run.step("charge", hang, { compensate: () => {} }), {
+        steps: ["charge"],
+      });
       const job = await queue.add(1);
       await cluster.sleep(500);
       await old.close({ timeoutMs: 0 });
       await queue.cancel(job.id);
-      const worker = queue.work((_, run) => handler(run));
+      const worker = queue.work((_, run) => handler(run), { steps: ["*"] });
       await cluster.sleep(500);
       expect(worker.running).toBe(1);
       await cluster.within(1_000, worker.close());
@@ -455,7 +509,7 @@ describe("a closing worker", () => {
 
   it("hands over a handler that is busy between two steps, after it has won a race", () =>
     withQueue({}, async (queue, cluster) => {
-      const handler = async (_: number, run: JobRun) => {
+      const handler = async (_: number, run: JobRun<"limit" | "a" | "b">) => {
         await Promise.race([
           run.sleep("limit", 86_400_000),
           run.step("a", () => cluster.sleep(1_000)),
@@ -463,24 +517,27 @@ describe("a closing worker", () => {
         await cluster.sleep(500);
         return run.step("b", () => "done");
       };
-      const old = queue.work(handler);
+      const old = queue.work(handler, { steps: ["limit", "a", "b"] });
       const job = await queue.add(1);
       await cluster.until(() => old.running === 1);
       await old.close();
-      queue.work(handler);
+      queue.work(handler, { steps: ["limit", "a", "b"] });
       expect(await cluster.within(2_000, queue.waitFor(job))).toBe("done");
     }));
 
   it("finishes the steps under a lock before it hands over", { tags: "slow" }, () =>
     withQueue({}, async (queue, cluster) => {
       const node = await cluster.client();
-      const worker = (await node.open(numbers())).work(async (_, run) => {
-        {
-          await using _lock = await node.lock("account");
-          for (const name of ["read", "write"]) await run.step(name, () => cluster.sleep(1_000));
-        }
-        await run.step("mail", () => {});
-      });
+      const worker = (await node.open(numbers())).work(
+        async (_, run) => {
+          {
+            await using _lock = await node.lock("account");
+            for (const name of ["read", "write"]) await run.step(name, () => cluster.sleep(1_000));
+          }
+          await run.step("mail", () => {});
+        },
+        { steps: ["*"] },
+      );
       const job = await queue.add(1);
       await cluster.sleep(500);
       await worker.close();
@@ -505,17 +562,17 @@ describe("a closing worker", () => {
 it("a worker with replayEveryStep replays its handler before each further step", () =>
   withQueue({}, async (queue) => {
     const log: string[] = [];
-    const handler = async (_: number, run: JobRun) => {
+    const handler = async (_: number, run: JobRun<string>) => {
       log.push("start");
       for (const name of ["a", "b", "c"]) await run.step(name, () => log.push(name));
     };
-    queue.work(handler, { replayEveryStep: true });
+    queue.work(handler, { steps: ["*"], replayEveryStep: true });
     await queue.waitFor(await queue.add(1));
     expect(log).toEqual(["start", "a", "start", "b", "start", "c"]);
   }));
 
 describe("a dead letter", () => {
-  it.each<[string, (steps: Promise<unknown>[], run: JobRun) => Promise<unknown>]>([
+  it.each<[string, (steps: Promise<unknown>[], run: JobRun<string>) => Promise<unknown>]>([
     ["Promise.all", (steps) => Promise.all(steps)],
     [
       "a finally block with a step",
@@ -530,12 +587,15 @@ describe("a dead letter", () => {
     withQueue({}, async (queue, cluster) => {
       let hasExpired = true;
       const send = () => hasExpired && refuse();
-      queue.work(async (count, run) => {
-        await gather(
-          Array.from({ length: count }, (_, at) => run.step(`mail:${at}`, send)),
-          run,
-        );
-      });
+      queue.work(
+        async (count, run) => {
+          await gather(
+            Array.from({ length: count }, (_, at) => run.step(`mail:${at}`, send)),
+            run,
+          );
+        },
+        { steps: ["*"] },
+      );
       const job = await queue.add(100);
       await untilState(queue, cluster, job.id, "failed");
       hasExpired = false;
@@ -550,12 +610,15 @@ describe("a dead letter", () => {
   it("keeps the failures that its handler has moved on from, unless the retry includes them", () =>
     withQueue({}, async (queue, cluster) => {
       let isDown = true;
-      queue.work(async (_, run) => {
-        let failures = 0;
-        for (const name of ["a", "b"])
-          await run.step(name, () => isDown && name === "a" && refuse()).catch(() => failures++);
-        if (failures > 0) refuse();
-      });
+      queue.work(
+        async (_, run) => {
+          let failures = 0;
+          for (const name of ["a", "b"])
+            await run.step(name, () => isDown && name === "a" && refuse()).catch(() => failures++);
+          if (failures > 0) refuse();
+        },
+        { steps: ["*"] },
+      );
       const job = await queue.add(1);
       await untilState(queue, cluster, job.id, "failed");
       isDown = false;
@@ -570,12 +633,15 @@ describe("a dead letter", () => {
     withQueue({}, async (queue, cluster) => {
       const keys: string[] = [];
       const note = (step: Step) => keys.push(step.idempotencyKey);
-      queue.work(async (_, run) => {
-        await run.step("charge", note);
-        await run.step("label", note);
-        const { value } = await run.waitForSignal(Approval);
-        return run.step("ship", () => (keys.length === 2 ? refuse() : value));
-      });
+      queue.work(
+        async (_, run) => {
+          await run.step("charge", note);
+          await run.step("label", note);
+          const { value } = await run.waitForSignal(Approval);
+          return run.step("ship", () => (keys.length === 2 ? refuse() : value));
+        },
+        { steps: ["charge", "label", "approval", "ship"] },
+      );
       const job = await queue.add(1);
       await untilState(queue, cluster, job.id, "sleeping");
       expect(await queue.restart(job.id)).toBeUndefined();
@@ -597,14 +663,17 @@ describe("a dead letter", () => {
   it("restarts with more steps and children than one write handles", { tags: "slow" }, () =>
     withQueue({}, async (queue, cluster) => {
       let calls = 0;
-      queue.work(async (count, run) => {
-        const all = Array.from({ length: count }, (_, at) => [
-          run.step(`step:${at}`, () => calls++),
-          run.startChild(`child:${at}`, numbers(), 0, { id: `child:${at}`, delayMs: 1e9 }),
-        ]);
-        await Promise.all(all.flat());
-        return calls > count ? "done" : refuse();
-      });
+      queue.work(
+        async (count, run) => {
+          const all = Array.from({ length: count }, (_, at) => [
+            run.step(`step:${at}`, () => calls++),
+            run.startChild(`child:${at}`, numbers(), 0, { id: `child:${at}`, delayMs: 1e9 }),
+          ]);
+          await Promise.all(all.flat());
+          return calls > count ? "done" : refuse();
+        },
+        { steps: ["step:*", "child:*"] },
+      );
       const job = await queue.add(600);
       await untilState(queue, cluster, job.id, "failed");
       expect((await queue.restart(job.id))?.discarded).toHaveLength(1_200);
@@ -617,16 +686,19 @@ describe("a dead letter", () => {
 it("a parent is not replayed for each child that ends", { tags: "slow" }, () =>
   withQueue({ globalConcurrency: 1 }, async (queue, cluster) => {
     let runs = 0;
-    queue.work(async (count, run) => {
-      if (count === 0) return cluster.sleep(100);
-      runs++;
-      const starts = Array.from({ length: count }, (_, at) =>
-        run.startChild(`${at}`, numbers(), 0),
-      );
-      return (
-        await Promise.all((await Promise.all(starts)).map((child) => run.waitForChild(child)))
-      ).length;
-    });
+    queue.work(
+      async (count, run) => {
+        if (count === 0) return cluster.sleep(100);
+        runs++;
+        const starts = Array.from({ length: count }, (_, at) =>
+          run.startChild(`${at}`, numbers(), 0),
+        );
+        return (
+          await Promise.all((await Promise.all(starts)).map((child) => run.waitForChild(child)))
+        ).length;
+      },
+      { steps: ["*"] },
+    );
     expect([await queue.waitFor(await queue.add(200)), runs]).toEqual([200, 1]);
   }),
 );
@@ -635,13 +707,16 @@ it("a job that completes without the step of a function that it has not awaited 
   withQueue({}, async (_, cluster) => {
     const { log, lines } = recordingLogger();
     const queue = await (await cluster.client({ log })).open(numbers());
-    queue.work((_, run) => {
-      const send = async (ms: number) => {
-        await run.step(`after ${ms}`, () => cluster.sleep(ms).then(refuse));
-      };
-      // The test runner would report the rejections that nobody handles.
-      for (const ms of [0, 1_000]) send(ms).catch(() => {});
-    });
+    queue.work(
+      (_, run) => {
+        const send = async (ms: number) => {
+          await run.step(`after ${ms}`, () => cluster.sleep(ms).then(refuse));
+        };
+        // The test runner would report the rejections that nobody handles.
+        for (const ms of [0, 1_000]) send(ms).catch(() => {});
+      },
+      { steps: ["after *"] },
+    );
     await queue.waitFor(await queue.add(1, { id: "ann" }));
     expect(lines.filter(([message]) => message.includes("has completed"))).toEqual([
       [
@@ -662,14 +737,17 @@ describe("a step that the handler has left behind", () => {
   ])("neither fails the job nor undoes anything if it fails after %s", (_, mail, combine) =>
     withQueue({}, async (queue, cluster) => {
       let refunds = 0;
-      queue.work(async (_, run) => {
-        await run.step("charge", () => {}, { compensate: () => void refunds++ });
-        await combine([
-          run.step("mail", mail),
-          run.step("text", () => cluster.sleep(1_000).then(refuse)),
-        ]);
-        return "shipped";
-      });
+      queue.work(
+        async (_, run) => {
+          await run.step("charge", () => {}, { compensate: () => void refunds++ });
+          await combine([
+            run.step("mail", mail),
+            run.step("text", () => cluster.sleep(1_000).then(refuse)),
+          ]);
+          return "shipped";
+        },
+        { steps: ["charge", "mail", "text"] },
+      );
       const job = await queue.add(1);
       expect(await queue.waitFor(job)).toBe("shipped");
       expect(await timeline(queue, job.id)).toEqual([
@@ -688,15 +766,18 @@ describe("a step that the handler has left behind", () => {
         const { log, lines } = recordingLogger();
         const queue = await (await cluster.client({ log })).open(numbers());
         let hasRun = false;
-        queue.work(async (_, run) => {
-          if (before === "an awaited step") await run.step("first", () => {});
-          const pause = () => cluster.sleep(100);
-          const forgotten = async () => {
-            await (before === "a step that was left behind" ? run.step("first", pause) : pause());
-            await run.step("next", () => (hasRun = true));
-          };
-          forgotten().catch(() => {});
-        });
+        queue.work(
+          async (_, run) => {
+            if (before === "an awaited step") await run.step("first", () => {});
+            const pause = () => cluster.sleep(100);
+            const forgotten = async () => {
+              await (before === "a step that was left behind" ? run.step("first", pause) : pause());
+              await run.step("next", () => (hasRun = true));
+            };
+            forgotten().catch(() => {});
+          },
+          { steps: ["first", "next"] },
+        );
         await queue.waitFor(await queue.add(1));
         await cluster.sleep(100);
         expect(hasRun).toBe(false);
@@ -721,6 +802,7 @@ describe("a step that ignores its timeout", () => {
       };
       const options = { timeoutMs: 100, retry: { attempts } };
       queue.work((n, run) => run.step("write", () => write(n), options).catch(() => {}), {
+        steps: ["write"],
         concurrency: 2,
       });
       await queue.add(1, { key: "ann" });
@@ -743,7 +825,9 @@ describe("a step that ignores its timeout", () => {
         };
         const slowly = { retry: { backoffMs: 150 } };
         const quickly = { timeoutMs: 50, retry: { attempts: 20, backoffMs: 1 } };
-        queue.work((_, run) => run.step("outer", () => run.step("inner", inner, slowly), quickly));
+        queue.work((_, run) => run.step("outer", () => run.step("inner", inner, slowly), quickly), {
+          steps: ["outer", "inner"],
+        });
         const job = await queue.add(1);
         await cluster.within(5_000, queue.waitFor(job));
         expect((await timeline(queue, job.id)).sort()).toEqual([
@@ -759,7 +843,7 @@ describe("a step that ignores its timeout", () => {
     () =>
       withQueue({ retry: { attempts: 1 } }, async (queue, cluster) => {
         const seen: string[] = [];
-        const handler = async (n: number, run: JobRun) => {
+        const handler = async (n: number, run: JobRun<"hang" | "write">) => {
           if (n === 2) return void seen.push("next job");
           await run.step("hang", hang, { timeoutMs: 100 }).catch(() => {});
           run.progress(1);
@@ -767,7 +851,7 @@ describe("a step that ignores its timeout", () => {
           const write = () => cluster.sleep(3_000).then(() => seen.push("written"));
           await run.step("write", write, { timeoutMs: 100 }).catch(() => {});
         };
-        queue.work(handler, { leaseMs: 5_000 });
+        queue.work(handler, { steps: ["hang", "write"], leaseMs: 5_000 });
         await queue.add(1, { key: "ann" });
         await queue.waitFor(await queue.add(2, { key: "ann" }));
         expect(seen).toEqual(["written", "next job"]);
@@ -779,6 +863,7 @@ describe("a step that ignores its timeout", () => {
       const { log, lines } = recordingLogger();
       const queue = await (await cluster.client({ log })).open(numbers({ retry: { attempts: 1 } }));
       queue.work((n, run) => run.step("write", () => (n === 1 ? hang() : n), { timeoutMs: 100 }), {
+        steps: ["write"],
         leaseMs: 5_000,
       });
       await queue.add(1, { key: "ann" });
@@ -795,11 +880,14 @@ describe("a step that ignores its timeout", () => {
 
 it("a wait that has lost against a timer lists the signal that it takes before the next step", () =>
   withQueue({}, async (queue, cluster) => {
-    queue.work(async (_, run) => {
-      await Promise.race([run.waitForSignal(Approval), cluster.sleep(10)]);
-      await queue.signal(run.id, Approval, "ann");
-      await cluster.sleep(500);
-    });
+    queue.work(
+      async (_, run) => {
+        await Promise.race([run.waitForSignal(Approval), cluster.sleep(10)]);
+        await queue.signal(run.id, Approval, "ann");
+        await cluster.sleep(500);
+      },
+      { steps: ["approval"] },
+    );
     const job = await queue.add(1);
     await queue.waitFor(job);
     expect(await queue.steps(job.id)).toMatchObject([
@@ -824,7 +912,7 @@ it("the next round keeps the key of its job, and waits for the jobs before it", 
           step.transaction((tx) => tx.open(numbers()).add(3, { id: run.id, replace: true })),
         );
       },
-      { concurrency: 4 },
+      { steps: ["work", "next"], concurrency: 4 },
     );
     await cluster.sleep(5_000);
     expect(seen.join(" ")).toBe("+1 -1 +2 -2 +3 -3");
@@ -836,15 +924,15 @@ describe("a step that is not awaited inside another step", () => {
     { tags: "slow" },
     () =>
       withQueue({}, async (queue, cluster) => {
-        const handler = async (_: number, run: JobRun) => {
+        const handler = async (_: number, run: JobRun<"outer" | "inner" | "pause">) => {
           await run.step("outer", () => void run.step("inner", failOnce));
           await run.sleep("pause", 60_000);
         };
-        const first = queue.work(handler);
+        const first = queue.work(handler, { steps: ["outer", "inner", "pause"] });
         const job = await queue.add(1);
         await untilState(queue, cluster, job.id, "sleeping");
         await first.close();
-        queue.work(handler);
+        queue.work(handler, { steps: ["outer", "inner", "pause"] });
         await queue.waitFor(job);
         expect(await timeline(queue, job.id)).toContain("inner completed");
       }),
@@ -852,7 +940,10 @@ describe("a step that is not awaited inside another step", () => {
 
   it("fails the outer step, where the handler can catch it", () =>
     withQueue({ retry: { attempts: 2 } }, async (queue) => {
-      queue.work((_, run) => run.step("outer", () => void run.step("inner", refuse)).catch(String));
+      queue.work(
+        (_, run) => run.step("outer", () => void run.step("inner", refuse)).catch(String),
+        { steps: ["outer", "inner"] },
+      );
       expect(await queue.waitFor(await queue.add(1))).toMatch(/"outer" has failed.*"inner"/);
     }));
 
@@ -862,11 +953,14 @@ describe("a step that is not awaited inside another step", () => {
       withQueue({}, async (_, cluster) => {
         const { log, lines } = recordingLogger();
         const queue = await (await cluster.client({ log })).open(numbers());
-        queue.work((_, run) => {
-          const helper = async () =>
-            await run.step("inner", fail, { retry: { backoffMs: 60_000 } });
-          return run.step("outer", () => Promise.race([helper(), "cached"]));
-        });
+        queue.work(
+          (_, run) => {
+            const helper = async () =>
+              await run.step("inner", fail, { retry: { backoffMs: 60_000 } });
+            return run.step("outer", () => Promise.race([helper(), "cached"]));
+          },
+          { steps: ["inner", "outer"] },
+        );
         await cluster.within(1_000, queue.waitFor(await queue.add(1)));
         expect(
           lines.filter(([message]) => message.startsWith("a step ends without")),
@@ -876,22 +970,26 @@ describe("a step that is not awaited inside another step", () => {
 
   it("cannot begin once a transaction has recorded the outer step", () =>
     withQueue({}, async (queue) => {
-      queue.work((_, run) =>
-        run.step("outer", async (step) => {
-          await step.transaction(() => {});
-          void run.step("inner", () => {});
-        }),
+      queue.work(
+        (_, run) =>
+          run.step("outer", async (step) => {
+            await step.transaction(() => {});
+            void run.step("inner", () => {});
+          }),
+        { steps: ["outer", "inner"] },
       );
       await expect(queue.waitFor(await queue.add(1))).rejects.toThrow("after its transaction");
     }));
 
   it("keeps a transaction from recording the outer step", () =>
     withQueue({}, async (queue) => {
-      queue.work((_, run) =>
-        run.step("outer", (step) => {
-          void run.step("inner", failOnce);
-          return step.transaction(() => {});
-        }),
+      queue.work(
+        (_, run) =>
+          run.step("outer", (step) => {
+            void run.step("inner", failOnce);
+            return step.transaction(() => {});
+          }),
+        { steps: ["outer", "inner"] },
       );
       const job = await queue.add(1);
       await expect(queue.waitFor(job)).rejects.toThrow('await "inner" before');

@@ -26,7 +26,7 @@ async function unreceived(queue: Queue<number>, id: string): Promise<unknown[]> 
 }
 
 describe("a wait for a signal", () => {
-  type Begin = (run: JobRun) => Promise<unknown>;
+  type Begin = (run: JobRun<string>) => Promise<unknown>;
   const wait: Begin = (run) => run.waitForSignal(Deposit);
   const others: [string, Begin][] = [
     ["a step", (run) => run.step("other", () => {})],
@@ -44,10 +44,13 @@ describe("a wait for a signal", () => {
       withQueue({}, async (queue) => {
         const jobs = [await queue.add(0), await queue.add(1)];
         for (const { id } of jobs) await queue.signal(id, Deposit, 7);
-        queue.work((isFirst, run) => {
-          const order = isFirst ? [wait, other] : [other, wait];
-          return Promise.race(order.map((begin) => begin(run))).catch(() => "caught");
-        });
+        queue.work(
+          (isFirst, run) => {
+            const order = isFirst ? [wait, other] : [other, wait];
+            return Promise.race(order.map((begin) => begin(run))).catch(() => "caught");
+          },
+          { steps: ["*"] },
+        );
         for (const job of jobs) {
           await expect(queue.waitFor(job)).rejects.toThrow(/"other".*run\.race.*signals are kept/);
           expect(await queue.get(job.id)).toMatchObject({ attempt: 1, unreceivedSignals: 1 });
@@ -70,13 +73,13 @@ describe("a wait for a signal", () => {
     ],
   ])("fails its job beside %s", { tags: "slow" }, (_, handler) =>
     withQueue({}, async (queue) => {
-      queue.work((_, run) => handler(run));
+      queue.work((_, run) => handler(run), { steps: ["*"] });
       await expect(queue.waitFor(await queue.add(1))).rejects.toThrow(/"other".*stand alone/);
     }),
   );
 
   /** Catches the failure of a step that runs beside something else. */
-  const failBeside = (run: JobRun, other: Begin) =>
+  const failBeside = (run: JobRun<string>, other: Begin) =>
     Promise.all([other(run), run.step("address", refuse)]).catch((error: unknown) => {
       if (!isMosaikError(error, "STEP_FAILED")) throw error;
     });
@@ -89,20 +92,23 @@ describe("a wait for a signal", () => {
         const job = await queue.add(1);
         await queue.signal(job.id, Deposit, 7);
         const seen: string[][] = [];
-        queue.work(async (_, run) => {
-          await failBeside(run, () =>
-            run.step("invoice", async (step) => {
-              if (kind !== "quick") await cluster.sleep(300);
-              if (kind === "retried") failOnce(step);
-              if (kind === "nested") await run.step("print", () => {});
-              if (kind === "failing") refuse();
-            }),
-          );
-          const outcome = await wait(run);
-          seen.push(await timeline(queue, run.id));
-          if (run.attempt === 1) throw new Error("replay it");
-          return outcome;
-        });
+        queue.work(
+          async (_, run) => {
+            await failBeside(run, () =>
+              run.step("invoice", async (step) => {
+                if (kind !== "quick") await cluster.sleep(300);
+                if (kind === "retried") failOnce(step);
+                if (kind === "nested") await run.step("print", () => {});
+                if (kind === "failing") refuse();
+              }),
+            );
+            const outcome = await wait(run);
+            seen.push(await timeline(queue, run.id));
+            if (run.attempt === 1) throw new Error("replay it");
+            return outcome;
+          },
+          { steps: ["*"] },
+        );
         expect(await queue.waitFor(job)).toEqual({ timedOut: false, value: 7 });
         expect(seen[0]).toContain(kind === "failing" ? "invoice failed" : "invoice completed");
       }),
@@ -110,10 +116,13 @@ describe("a wait for a signal", () => {
 
   it.each(others)("is refused beside %s while it lets a step end", (_, other) =>
     withQueue({}, async (queue, cluster) => {
-      queue.work(async (isFirst, run) => {
-        await failBeside(run, () => run.step("invoice", () => cluster.sleep(1_000)));
-        await Promise.all((isFirst ? [wait, other] : [other, wait]).map((begin) => begin(run)));
-      });
+      queue.work(
+        async (isFirst, run) => {
+          await failBeside(run, () => run.step("invoice", () => cluster.sleep(1_000)));
+          await Promise.all((isFirst ? [wait, other] : [other, wait]).map((begin) => begin(run)));
+        },
+        { steps: ["*"] },
+      );
       for (const isFirst of [0, 1]) {
         const job = await queue.add(isFirst);
         await expect(queue.waitFor(job)).rejects.toThrow(/"other".*stand alone/);
@@ -122,12 +131,12 @@ describe("a wait for a signal", () => {
   );
 
   const crowd: Begin = (run) => Promise.race([wait(run), run.sleep("limit", 1_000)]);
-  const charge = (run: JobRun, effects: string[]) =>
+  const charge = (run: JobRun<"charge">, effects: string[]) =>
     run.step("charge", () => effects.push("charged"), {
       compensate: () => effects.push("refunded"),
     });
 
-  it.each<[string, (run: JobRun, locked: Begin) => Promise<unknown>]>([
+  it.each<[string, (run: JobRun<string>, locked: Begin) => Promise<unknown>]>([
     ["beside a sleep", crowd],
     ["because the handler returns", (run) => Promise.race([wait(run), Promise.resolve()])],
     ["inside a step", (run) => run.step("outer", () => wait(run))],
@@ -155,14 +164,17 @@ describe("a wait for a signal", () => {
         const job = await queue.add(1, { totalTimeoutMs: 20_000 });
         await queue.signal(job.id, Deposit, 7);
         const node = await cluster.client();
-        (await node.open(numbers())).work(async (_, run) => {
-          await charge(run, effects);
-          return waiting(run, async () => {
-            await using _lock = await node.lock("account");
-            await run.step("invoice", () => cluster.sleep(300));
-            await cluster.sleep(100);
-          });
-        });
+        (await node.open(numbers())).work(
+          async (_, run) => {
+            await charge(run, effects);
+            return waiting(run, async () => {
+              await using _lock = await node.lock("account");
+              await run.step("invoice", () => cluster.sleep(300));
+              await cluster.sleep(100);
+            });
+          },
+          { steps: ["*"] },
+        );
         await expect(queue.waitFor(job)).rejects.toThrow("No step was undone");
         await cluster.sleep(21_000);
         waiting = wait;
@@ -179,14 +191,17 @@ describe("a wait for a signal", () => {
       withQueue({}, async (queue) => {
         let waiting = crowd;
         const effects: string[] = [];
-        queue.work(async (depth, run) => {
-          await charge(run, effects);
-          if (depth === 0) return waiting(run);
-          const child = await run.startChild("child", numbers(), depth - 1);
-          return run.waitForChild(child).catch((cause: unknown) => {
-            throw depth === 1 ? cause : new Error("wrapped", { cause });
-          });
-        });
+        queue.work(
+          async (depth, run) => {
+            await charge(run, effects);
+            if (depth === 0) return waiting(run);
+            const child = await run.startChild("child", numbers(), depth - 1);
+            return run.waitForChild(child).catch((cause: unknown) => {
+              throw depth === 1 ? cause : new Error("wrapped", { cause });
+            });
+          },
+          { steps: ["*"] },
+        );
         const job = await queue.add(2);
         await expect(queue.waitFor(job)).rejects.toThrow("wrapped");
         waiting = async () => "done";
@@ -202,7 +217,9 @@ describe("a wait for a signal", () => {
     () =>
       withQueue({}, async (queue, cluster) => {
         const effects: string[] = [];
-        queue.work((isWrong, run) => isWrong && charge(run, effects).then(() => crowd(run)));
+        queue.work((isWrong, run) => isWrong && charge(run, effects).then(() => crowd(run)), {
+          steps: ["*"],
+        });
         const { id } = await queue.add(1, { key: "ann" });
         await queue.waitFor(await queue.add(0, { key: "ann" }));
         expect(await queue.signal(id, Deposit, 7)).toBe(false);
@@ -224,7 +241,9 @@ describe("a wait for a signal", () => {
       const queue = await (await cluster.client()).open(
         numbers({ retainFailed: { forMs: 1_000 } }),
       );
-      queue.work((_, run) => charge(run, []).then(() => crowd(run)));
+      queue.work((_, run) => charge(run, []).then(() => crowd(run)), {
+        steps: ["*"],
+      });
       const { id } = await queue.add(1);
       await cluster.sleep(5_000);
       expect(lines).toContainEqual([
@@ -235,16 +254,19 @@ describe("a wait for a signal", () => {
 
   it("fails its job if a step begins while the job sleeps in it", () =>
     withQueue({}, async (queue, cluster) => {
-      queue.work(async (_, run) => {
-        await Promise.race([wait(run), cluster.sleep(500)]);
-        await run.step("remind", () => {});
-      });
+      queue.work(
+        async (_, run) => {
+          await Promise.race([wait(run), cluster.sleep(500)]);
+          await run.step("remind", () => {});
+        },
+        { steps: ["*"] },
+      );
       await expect(queue.waitFor(await queue.add(1))).rejects.toThrow("stand alone");
     }));
 
   it("fails its job if the handler returns while the job sleeps in it", () =>
     withQueue({}, async (queue, cluster) => {
-      queue.work((_, run) => Promise.race([wait(run), cluster.sleep(500)]));
+      queue.work((_, run) => Promise.race([wait(run), cluster.sleep(500)]), { steps: ["*"] });
       await expect(queue.waitFor(await queue.add(1))).rejects.toThrow(/has returned.*run\.race/);
     }));
 
@@ -257,7 +279,9 @@ describe("a wait for a signal", () => {
         const jobs = [];
         for (let ms = 0; ms < 40; ms += 2) jobs.push(await queue.add(ms));
         for (const { id } of jobs) await queue.signal(id, Deposit, 7);
-        queue.work((ms, run) => Promise.race([wait(run), isFixed ? hang() : cluster.sleep(ms)]));
+        queue.work((ms, run) => Promise.race([wait(run), isFixed ? hang() : cluster.sleep(ms)]), {
+          steps: ["*"],
+        });
         await Promise.allSettled(jobs.map((job) => queue.waitFor(job)));
         isFixed = true;
         for (const { id } of jobs) {
@@ -270,19 +294,22 @@ describe("a wait for a signal", () => {
   it("that a deploy puts beside a sleep has its job declined, and a rollback heals it", () =>
     withQueue({}, async (queue, cluster) => {
       let refunds = 0;
-      const release = (waiting: Begin) => async (_: number, run: JobRun) => {
+      const release = (waiting: Begin) => async (_: number, run: JobRun<string>) => {
         await run.step("charge", () => {}, { compensate: () => refunds++ });
         return waiting(run);
       };
-      const old = queue.work(release(wait));
+      const old = queue.work(release(wait), { steps: ["*"] });
       const job = await queue.add(1);
       await untilState(queue, cluster, job.id, "sleeping");
       await old.close();
       await queue.signal(job.id, Deposit, 7);
-      const bad = queue.work(release((run) => Promise.race([wait(run), run.sleep("limit", 1)])));
+      const bad = queue.work(
+        release((run) => Promise.race([wait(run), run.sleep("limit", 1)])),
+        { steps: ["*"] },
+      );
       expect(await nextDecline(bad)).toContain("run.race()");
       await bad.close();
-      queue.work(release(wait));
+      queue.work(release(wait), { steps: ["*"] });
       expect([await queue.waitFor(job), refunds]).toEqual([{ timedOut: false, value: 7 }, 0]);
     }));
 
@@ -292,12 +319,15 @@ describe("a wait for a signal", () => {
       const job = await queue.add(1);
       for (const [at, signal] of [Deposit, Deposit, Stop].entries())
         await queue.signal(job.id, signal, at);
-      queue.work(async (_, run) => {
-        const got = [];
-        for (const [at, signal] of [Deposit, Stop, Deposit].entries())
-          got.push((await run.waitForSignal(signal, { name: `${at}` })).value);
-        return isBroken ? refuse() : got;
-      });
+      queue.work(
+        async (_, run) => {
+          const got = [];
+          for (const [at, signal] of [Deposit, Stop, Deposit].entries())
+            got.push((await run.waitForSignal(signal, { name: `${at}` })).value);
+          return isBroken ? refuse() : got;
+        },
+        { steps: ["*"] },
+      );
       await untilState(queue, cluster, job.id, "failed");
       isBroken = false;
       await queue.restart(job.id);
@@ -307,14 +337,16 @@ describe("a wait for a signal", () => {
 
 describe("a race with a child", () => {
   /** A job with the value 0 is the child. */
-  const parentOf = (child: () => unknown) => async (value: number, run: JobRun) => {
-    if (value === 0) return child();
-    const work = await run.startChild("work", numbers(), 0, { id: "child" });
-    await run.sleep("pause", value);
-    const first = await run.race("first", { work, stop: Stop }, { timeoutMs: 5_000 });
-    await run.sleep("replay", 60_000);
-    return [first.winner, first.value, await run.waitForChild(work)];
-  };
+  const parentOf =
+    (child: () => unknown) =>
+    async (value: number, run: JobRun<"work" | "pause" | "first" | "replay">) => {
+      if (value === 0) return child();
+      const work = await run.startChild("work", numbers(), 0, { id: "child" });
+      await run.sleep("pause", value);
+      const first = await run.race("first", { work, stop: Stop }, { timeoutMs: 5_000 });
+      await run.sleep("replay", 60_000);
+      return [first.winner, first.value, await run.waitForChild(work)];
+    };
 
   it.each([
     ["the child", 1_000, 2_000, 1, ["work", "done", "done"]],
@@ -329,7 +361,7 @@ describe("a race with a child", () => {
       withQueue({}, async (queue, cluster) => {
         queue.work(
           parentOf(() => cluster.sleep(childMs).then(() => "done")),
-          { concurrency: 2 },
+          { steps: ["work", "pause", "first", "replay"], concurrency: 2 },
         );
         const job = await queue.add(pauseMs);
         await cluster.sleep(signalMs);
@@ -343,7 +375,7 @@ describe("a race with a child", () => {
     withQueue({}, async (queue, cluster) => {
       let isBroken = true;
       const child = () => (isBroken ? refuse() : cluster.sleep(2_000).then(() => "done"));
-      queue.work(parentOf(child), { concurrency: 2 });
+      queue.work(parentOf(child), { steps: ["work", "pause", "first", "replay"], concurrency: 2 });
       const job = await queue.add(1);
       await expect(queue.waitFor(job)).rejects.toThrow('the child "work"');
       await cluster.sleep(60_000);
@@ -358,32 +390,37 @@ describe("a race with a child", () => {
   it("leads the run that compensates to the steps behind it", () =>
     withQueue({}, async (queue) => {
       const undone: unknown[] = [];
-      queue.work(async (value, run) => {
-        if (value === 0) return "done";
-        const work = await run.startChild("work", numbers(), 0);
-        const first = await run.race("first", { work, stop: Stop });
-        await run.step("book", () => {}, { compensate: () => undone.push(first) });
-        return refuse();
-      });
+      queue.work(
+        async (value, run) => {
+          if (value === 0) return "done";
+          const work = await run.startChild("work", numbers(), 0);
+          const first = await run.race("first", { work, stop: Stop });
+          await run.step("book", () => {}, { compensate: () => undone.push(first) });
+          return refuse();
+        },
+        { steps: ["work", "first", "book"] },
+      );
       await expect(queue.waitFor(await queue.add(1))).rejects.toThrow("refused");
       expect(undone).toEqual([{ winner: "work", value: "done" }]);
     }));
 
   it("says what to do about a member that is neither a signal nor a child", () =>
     withQueue({ retry: { attempts: 1 } }, async (queue) => {
-      queue.work((_, run) => run.race("first", { slow: hang() as never }));
+      queue.work((_, run) => run.race("first", { slow: hang() as never }), { steps: ["first"] });
       await expect(queue.waitFor(await queue.add(1))).rejects.toThrow("make it a child");
     }));
 });
 
 describe("the signals that a job has not received", () => {
   /** Takes as many deposits as the value of its job says. */
-  const take = (booked: unknown[]) => async (count: number, run: JobRun) => {
-    for (let at = 0; at < count; at++) {
-      const { value } = await run.waitForSignal(Deposit, { name: `deposit:${at}` });
-      await run.step(`book:${at}`, () => booked.push(value));
-    }
-  };
+  const take =
+    (booked: unknown[]) =>
+    async (count: number, run: JobRun<`deposit:${string}` | `book:${string}`>) => {
+      for (let at = 0; at < count; at++) {
+        const { value } = await run.waitForSignal(Deposit, { name: `deposit:${at}` });
+        await run.step(`book:${at}`, () => booked.push(value));
+      }
+    };
 
   it("go to its next round in order, and so does the memory of their ids", { tags: "slow" }, () =>
     withQueue({}, async (queue, cluster) => {
@@ -391,12 +428,15 @@ describe("the signals that a job has not received", () => {
       const values = Array.from({ length: 25 }, (_, value) => value);
       await queue.add(3, { id: "ann" });
       for (const value of values) await queue.signal("ann", Deposit, value, { id: `${value}` });
-      queue.work(async (count, run) => {
-        await take(booked)(count, run);
-        await run.step("next round", (step) =>
-          step.transaction((tx) => tx.open(numbers()).add(count, { id: run.id, replace: true })),
-        );
-      });
+      queue.work(
+        async (count, run) => {
+          await take(booked)(count, run);
+          await run.step("next round", (step) =>
+            step.transaction((tx) => tx.open(numbers()).add(count, { id: run.id, replace: true })),
+          );
+        },
+        { steps: ["*"] },
+      );
       await cluster.until(() => booked.length === values.length);
       await queue.signal("ann", Deposit, 0, { id: "0" });
       await queue.signal("ann", Deposit, 25);
@@ -418,8 +458,10 @@ describe("the signals that a job has not received", () => {
   it("go to its successor if it fails", () =>
     withQueue({}, async (queue, cluster) => {
       const booked: unknown[] = [];
-      queue.work((count, run) =>
-        count === 0 ? run.sleep("pause", 1_000).then(refuse) : take(booked)(count, run),
+      queue.work(
+        (count, run) =>
+          count === 0 ? run.sleep("pause", 1_000).then(refuse) : take(booked)(count, run),
+        { steps: ["*"] },
       );
       await queue.add(0, { id: "ann" });
       await untilState(queue, cluster, "ann", "sleeping");
@@ -437,7 +479,7 @@ describe("the signals that a job has not received", () => {
       for (const value of [2, 3, 4, 5])
         await queue.signalOrAdd("ann", Deposit, value, { value: 2 });
       const draining = queue.drain();
-      queue.work((count, run) => take(booked)(count, run).then(() => count));
+      queue.work((count, run) => take(booked)(count, run).then(() => count), { steps: ["*"] });
       expect(await queue.waitFor(first)).toBe(1);
       await draining;
       await untilState(queue, cluster, "ann", "completed");
@@ -451,8 +493,10 @@ describe("the signals that a job has not received", () => {
       withQueue({}, async (queue, cluster) => {
         const { log, lines } = recordingLogger();
         const calls: string[] = [];
-        const deaf = (await (await cluster.client({ log })).open(numbers())).work((_, run) =>
-          run.step("mail", () => calls.push("mail"), { compensate: () => calls.push("undo") }),
+        const deaf = (await (await cluster.client({ log })).open(numbers())).work(
+          (_, run) =>
+            run.step("mail", () => calls.push("mail"), { compensate: () => calls.push("undo") }),
+          { steps: ["mail"] },
         );
         const events = collect(deaf.events());
         await queue.signalOrAdd("ann", Deposit, 7, { value: 1 });
@@ -471,7 +515,7 @@ describe("the signals that a job has not received", () => {
           { kind: "failed", error: { message: (await queue.get("ann"))?.error } },
         ]);
         const booked: unknown[] = [];
-        queue.work(take(booked));
+        queue.work(take(booked), { steps: ["deposit:*", "book:*", "mail"] });
         await queue.retry("ann");
         await queue.waitFor("ann");
         expect(booked).toEqual([7]);
@@ -540,11 +584,14 @@ describe("the signals that a job has not received", () => {
       await queue.add(1, { id: "ann" });
       for (let sent = 0; sent < 33; sent++) await send();
       await expect(send()).rejects.toMatchObject({ code: "REJECTED", data: { reason: "full" } });
-      queue.work(async (_, run) => {
-        await run.waitForSignal(Approval);
-        for (let at = 0; at < 67; at++) await run.step(`step ${at}`, () => text);
-        return "done";
-      });
+      queue.work(
+        async (_, run) => {
+          await run.waitForSignal(Approval);
+          for (let at = 0; at < 67; at++) await run.step(`step ${at}`, () => text);
+          return "done";
+        },
+        { steps: ["approval", "step *"] },
+      );
       expect(await queue.waitFor("ann")).toBe("done");
     }),
   );
@@ -595,7 +642,9 @@ describe("a signal with an id", () => {
 
   it("starts no second job with signalOrAdd, even if the first is gone, until the id is removed", () =>
     withQueue({ retain: { jobs: 0 }, duplicateWindowMs: 3_600_000 }, async (queue) => {
-      queue.work(async (_, run) => (await run.waitForSignal(Deposit)).value);
+      queue.work(async (_, run) => (await run.waitForSignal(Deposit)).value, {
+        steps: ["deposit"],
+      });
       const send = () => queue.signalOrAdd("ann", Deposit, 7, { value: 1 }, { id: "payment-1" });
       const first = await send();
       expect(await queue.waitFor(first)).toBe(7);
@@ -628,10 +677,13 @@ describe("a signal with an id", () => {
     { tags: "slow" },
     (_, startOver) =>
       withQueue({}, async (queue, cluster) => {
-        queue.work(async (_, run) => {
-          await run.step("reserve", () => {}, { compensate: () => {} });
-          return (await run.waitForSignal(Deposit)).value || refuse();
-        });
+        queue.work(
+          async (_, run) => {
+            await run.step("reserve", () => {}, { compensate: () => {} });
+            return (await run.waitForSignal(Deposit)).value || refuse();
+          },
+          { steps: ["reserve", "deposit"] },
+        );
         await queue.add(1, { id: "ann" });
         await queue.signal("ann", Deposit, 0, { id: "payment-1" });
         await untilState(queue, cluster, "ann", "failed");
@@ -668,12 +720,17 @@ describe("the next round of a workflow", () => {
       await cluster.dataNode({ founders: "this-node" }, { log });
       const queue = await (await cluster.client()).open(numbers());
       const same = { id: "ann", replace: true };
-      queue.work(async (round, run) => {
-        if (round > 0) return;
-        if (what === "a replacement") await queue.add(7, same);
-        await run.step("next", (step) => step.transaction((tx) => tx.open(numbers()).add(1, same)));
-        if (what === "a dead letter") refuse();
-      });
+      queue.work(
+        async (round, run) => {
+          if (round > 0) return;
+          if (what === "a replacement") await queue.add(7, same);
+          await run.step("next", (step) =>
+            step.transaction((tx) => tx.open(numbers()).add(1, same)),
+          );
+          if (what === "a dead letter") refuse();
+        },
+        { steps: ["next"] },
+      );
       await queue.add(0, same);
       await untilState(queue, cluster, "ann", "completed");
       expect(lines.map(([message]) => message)).toEqual(warnings);
@@ -681,13 +738,13 @@ describe("the next round of a workflow", () => {
   );
 });
 
-it.each<[string, (run: JobRun, ms: number) => Promise<unknown>]>([
+it.each<[string, (run: JobRun<string>, ms: number) => Promise<unknown>]>([
   ["a sleep", (run, ms) => run.sleep("pause", ms)],
   ["a wait", (run, timeoutMs) => run.waitForSignal(Stop, { timeoutMs })],
   ["a race", (run, timeoutMs) => run.race("first", { stop: Stop }, { timeoutMs })],
 ])("%s refuses a point in time in place of a duration", (_, begin) =>
   withQueue({ retry: { attempts: 1 } }, async (queue) => {
-    queue.work((ms, run) => begin(run, ms));
+    queue.work((ms, run) => begin(run, ms), { steps: ["*"] });
     const job = await queue.add(Date.UTC(2030, 0, 31));
     await expect(queue.waitFor(job)).rejects.toThrow("at most 30 years, not a point in time");
   }),

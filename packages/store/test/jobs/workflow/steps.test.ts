@@ -29,12 +29,15 @@ describe("a step", () => {
         await stock.set("tea", 1);
         const reserve = (step: Step) =>
           step.transaction((tx) => tx.open(Stock).incrementAtCommit("tea", -1));
-        queue.work(async (_, run) => {
-          await run.step("first", reserve);
-          return run
-            .step("second", reserve, { retry: { attempts: 2 } })
-            .catch(({ data, cause }) => [data.attempts, cause.code]);
-        });
+        queue.work(
+          async (_, run) => {
+            await run.step("first", reserve);
+            return run
+              .step("second", reserve, { retry: { attempts: 2 } })
+              .catch(({ data, cause }) => [data.attempts, cause.code]);
+          },
+          { steps: ["first", "second"] },
+        );
         expect(await queue.waitFor(await queue.add(1))).toEqual([2, "REJECTED"]);
         expect(await stock.get("tea")).toBe(0);
       }),
@@ -45,13 +48,16 @@ describe("a step", () => {
       const original = { at: new Date(5) };
       const seen: unknown[] = [];
       let calls = 0;
-      queue.work(async (_, run) => {
-        const result = await run.step("first", () => (calls++ === 0 ? original : undefined));
-        seen.push([result, result === original, run.attempt]);
-        await run.sleep("a", 11_000);
-        await run.sleep("b", 11_000);
-        return run.step("nothing", () => {});
-      });
+      queue.work(
+        async (_, run) => {
+          const result = await run.step("first", () => (calls++ === 0 ? original : undefined));
+          seen.push([result, result === original, run.attempt]);
+          await run.sleep("a", 11_000);
+          await run.sleep("b", 11_000);
+          return run.step("nothing", () => {});
+        },
+        { steps: ["first", "a", "b", "nothing"] },
+      );
       const job = await queue.add(1);
       expect(await queue.waitFor(job)).toBeUndefined();
       expect(seen).toEqual(Array(3).fill([original, false, 1]));
@@ -69,16 +75,20 @@ describe("a step", () => {
     () =>
       withQueue({}, async (queue, cluster) => {
         const keys: string[] = [];
-        const handler = (second: () => unknown) => async (_: number, run: JobRun) => {
-          await run.step("first", (step) => void keys.push(step.idempotencyKey));
-          await run.step("second", (step) => keys.push(step.idempotencyKey) && second());
-        };
+        const handler =
+          (second: () => unknown) => async (_: number, run: JobRun<"first" | "second">) => {
+            await run.step("first", (step) => void keys.push(step.idempotencyKey));
+            await run.step("second", (step) => keys.push(step.idempotencyKey) && second());
+          };
         const node = await cluster.client();
-        (await node.open(numbers())).work(handler(hang));
+        (await node.open(numbers())).work(handler(hang), { steps: ["first", "second"] });
         const job = await queue.add(1, { id: "a" });
         await cluster.until(() => keys.length === 2);
         cluster.kill(node);
-        queue.work(handler(() => 1));
+        queue.work(
+          handler(() => 1),
+          { steps: ["first", "second"] },
+        );
         await queue.waitFor(job);
         expect(await queue.get("a")).toMatchObject({ attempt: 2, losses: 0 });
         await queue.waitFor(await queue.add(1, { id: "a", replace: true }));
@@ -92,7 +102,9 @@ describe("a step", () => {
         if (attempt < 3) throw new Error(`down ${attempt}`);
         return attempt;
       };
-      queue.work((_, run) => run.step("call", flaky, { retry: { attempts: 3 } }));
+      queue.work((_, run) => run.step("call", flaky, { retry: { attempts: 3 } }), {
+        steps: ["call"],
+      });
       const job = await queue.add(1);
       await untilState(queue, cluster, job.id, "sleeping");
       expect(await queue.steps(job.id)).toMatchObject([
@@ -105,10 +117,13 @@ describe("a step", () => {
 
   it("is retried at once if its job is promoted, which does not end a sleep", () =>
     withQueue({ retry: { backoffMs: 1e6, maxBackoffMs: 1e6 } }, async (queue, cluster) => {
-      queue.work(async (_, run) => {
-        await run.step("call", ({ attempt }) => (attempt < 2 ? Promise.reject("down") : attempt));
-        await run.sleep("long", 1e6);
-      });
+      queue.work(
+        async (_, run) => {
+          await run.step("call", ({ attempt }) => (attempt < 2 ? Promise.reject("down") : attempt));
+          await run.sleep("long", 1e6);
+        },
+        { steps: ["call", "long"] },
+      );
       const job = await queue.add(1);
       await untilState(queue, cluster, job.id, "sleeping");
       await queue.promote(job.id);
@@ -121,8 +136,9 @@ describe("a step", () => {
   it("is retried at once if its job is promoted, even among hundreds", { tags: "slow" }, () =>
     withQueue({ retry: { backoffMs: 1e6, maxBackoffMs: 1e6 } }, async (queue, cluster) => {
       const flaky = ({ attempt }: Step) => (attempt < 2 ? Promise.reject("down") : attempt);
-      queue.work((length, run) =>
-        Promise.all(Array.from({ length }, (_, at) => run.step(`${at}`, flaky))),
+      queue.work(
+        (length, run) => Promise.all(Array.from({ length }, (_, at) => run.step(`${at}`, flaky))),
+        { steps: ["*"] },
       );
       const job = await queue.add(300);
       await untilState(queue, cluster, job.id, "sleeping");
@@ -135,11 +151,13 @@ describe("a step", () => {
   it("is retried while a parallel step keeps the run going", { tags: "slow" }, () =>
     withQueue({}, async (queue) => {
       const { promise, resolve } = Promise.withResolvers<void>();
-      queue.work((_, run) =>
-        Promise.all([
-          run.step("slow", () => promise.then(() => "slow")),
-          run.step("flaky", ({ attempt }) => (attempt < 3 ? Promise.reject("down") : resolve())),
-        ]),
+      queue.work(
+        (_, run) =>
+          Promise.all([
+            run.step("slow", () => promise.then(() => "slow")),
+            run.step("flaky", ({ attempt }) => (attempt < 3 ? Promise.reject("down") : resolve())),
+          ]),
+        { steps: ["slow", "flaky"] },
       );
       expect(await queue.waitFor(await queue.add(1))).toEqual(["slow", undefined]);
     }),
@@ -152,20 +170,23 @@ describe("a step", () => {
       withQueue({}, async (queue, cluster) => {
         const calls: string[] = [];
         let isDown = true;
-        queue.work(async (_, run) => {
-          const step = (name: string, work: () => unknown) =>
-            run.step(name, () => calls.push(name) && work());
-          const card = await step("card", refuse).catch(
-            (error) => isMosaikError(error) && error.code,
-          );
-          await step("invoice", () => 1);
-          await Promise.all([
-            step("ship", () => isDown && refuse()),
-            step("label", () => cluster.sleep(100).then(() => isDown && refuse())),
-            step("mail", () => cluster.sleep(200)),
-          ]);
-          return card;
-        });
+        queue.work(
+          async (_, run) => {
+            const step = (name: string, work: () => unknown) =>
+              run.step(name, () => calls.push(name) && work());
+            const card = await step("card", refuse).catch(
+              (error) => isMosaikError(error) && error.code,
+            );
+            await step("invoice", () => 1);
+            await Promise.all([
+              step("ship", () => isDown && refuse()),
+              step("label", () => cluster.sleep(100).then(() => isDown && refuse())),
+              step("mail", () => cluster.sleep(200)),
+            ]);
+            return card;
+          },
+          { steps: ["*"] },
+        );
         const job = await queue.add(1);
         await expect(queue.waitFor(job)).rejects.toThrow(
           'the step "ship" has failed: PermanentError: refused',
@@ -185,21 +206,25 @@ describe("a step", () => {
       withQueue({}, async (queue, cluster) => {
         const node = await cluster.client();
         const { promise, resolve } = Promise.withResolvers<void>();
-        const handler = (who: number, wait: unknown) => (_: number, run: JobRun) =>
-          Promise.all([
-            run.step("plain", async () => {
-              await wait;
-              return who;
-            }),
-            run.step("book", (step) =>
-              step.transaction(async (tx) => {
+        const handler =
+          (who: number, wait: unknown) => (_: number, run: JobRun<"plain" | "book">) =>
+            Promise.all([
+              run.step("plain", async () => {
                 await wait;
-                await tx.open(Booked).add(who, { id: `by ${who}`, delayMs: 500_000 });
                 return who;
               }),
-            ),
-          ]);
-        const stale = (await node.open(numbers())).work(handler(1, promise), { leaseMs: 600_000 });
+              run.step("book", (step) =>
+                step.transaction(async (tx) => {
+                  await wait;
+                  await tx.open(Booked).add(who, { id: `by ${who}`, delayMs: 500_000 });
+                  return who;
+                }),
+              ),
+            ]);
+        const stale = (await node.open(numbers())).work(handler(1, promise), {
+          steps: ["plain", "book"],
+          leaseMs: 600_000,
+        });
         await queue.add(1, { id: "a" });
         await cluster.until(() => stale.running === 1);
         cluster.memory.freeze(node.peer);
@@ -207,7 +232,7 @@ describe("a step", () => {
         const job = await queue.add(1, { id: "a" });
         resolve();
         await cluster.sleep(100);
-        queue.work(handler(2, cluster.sleep(1_000)));
+        queue.work(handler(2, cluster.sleep(1_000)), { steps: ["plain", "book"] });
         await cluster.sleep(100);
         cluster.memory.thaw(node.peer);
         expect(await queue.waitFor(job)).toEqual([2, 2]);
@@ -220,7 +245,7 @@ describe("a step", () => {
     { tags: "slow" },
     () =>
       withQueue({}, async (queue, cluster) => {
-        const handler = (after: () => unknown) => (_: number, run: JobRun) =>
+        const handler = (after: () => unknown) => (_: number, run: JobRun<"book">) =>
           run.step("book", async (step) => {
             await step.transaction((tx) =>
               tx
@@ -236,10 +261,14 @@ describe("a step", () => {
             cluster.kill(node);
             return hang();
           }),
+          { steps: ["book"] },
         );
         const job = await queue.add(1);
         while ((await queue.counts()).delayed === 0) await cluster.sleep(20);
-        queue.work(handler(() => {}));
+        queue.work(
+          handler(() => {}),
+          { steps: ["book"] },
+        );
         expect(await queue.waitFor(job)).toBe("booked");
         expect((await queue.counts()).delayed).toBe(1);
       }),
@@ -247,12 +276,14 @@ describe("a step", () => {
 
   it("that has lost a race is waited for and recorded, but gets no further attempt", () =>
     withQueue({}, async (queue, cluster) => {
-      queue.work((_, run) =>
-        Promise.race([
-          run.step("slow", () => cluster.sleep(5_000)),
-          run.step("flaky", () => cluster.sleep(2_000).then(() => Promise.reject("down"))),
-          run.sleep("limit", 1_000).then(() => "too slow"),
-        ]),
+      queue.work(
+        (_, run) =>
+          Promise.race([
+            run.step("slow", () => cluster.sleep(5_000)),
+            run.step("flaky", () => cluster.sleep(2_000).then(() => Promise.reject("down"))),
+            run.sleep("limit", 1_000).then(() => "too slow"),
+          ]),
+        { steps: ["slow", "flaky", "limit"] },
       );
       const job = await queue.add(1);
       expect(await queue.waitFor(job)).toBe("too slow");
@@ -272,7 +303,7 @@ describe("a step", () => {
           if (steps > 0) await run.sleep("pause", 11_000);
           return large;
         },
-        { concurrency: 2 },
+        { steps: ["*"], concurrency: 2 },
       );
       const jobs = await Promise.all([queue.add(3), queue.add(0)]);
       for (const job of jobs) expect(await queue.waitFor(job)).toHaveLength(large.length);
@@ -283,7 +314,7 @@ describe("a step", () => {
 
 describe("a handler that has to be changed", () => {
   const twice = (step: Step) => step.transaction(() => 1).then(() => step.transaction(() => 1));
-  it.each<[string, (run: JobRun) => Promise<unknown>]>([
+  it.each<[string, (run: JobRun<string>) => Promise<unknown>]>([
     [
       'the name "a" is used for two steps',
       (run) => run.step("a", () => 1).then(() => run.sleep("a", 1)),
@@ -313,6 +344,7 @@ describe("a handler that has to be changed", () => {
   ])("fails its job alone, whatever it catches: %s", { tags: "slow" }, (message, misuse) =>
     withQueue({}, async (queue) => {
       queue.work((value, run) => (value === 1 ? misuse(run).catch(() => "caught") : "fine"), {
+        steps: ["*"],
         concurrency: 2,
       });
       const job = await queue.add(1);
@@ -327,14 +359,14 @@ describe("a handler that has to be changed", () => {
 
   it("is told what is wrong with a name that was cut within a character", { tags: "slow" }, () =>
     withQueue({ retry: { attempts: 1 } }, async (queue) => {
-      queue.work((_, run) => run.step("😀".slice(0, 1), () => {}));
+      queue.work((_, run) => run.step("😀".slice(0, 1), () => {}), { steps: ["*"] });
       await expect(queue.waitFor(await queue.add(1))).rejects.toThrow("half of a surrogate pair");
     }),
   );
 
   it("is told to use step.transaction inside a step", { tags: "slow" }, () =>
     withQueue({ retry: { attempts: 1 } }, async (queue) => {
-      queue.work((_, run) => run.step("a", () => run.transaction(() => {})));
+      queue.work((_, run) => run.step("a", () => run.transaction(() => {})), { steps: ["a"] });
       await expect(queue.waitFor(await queue.add(1))).rejects.toThrow("step.transaction(");
     }),
   );
@@ -347,8 +379,9 @@ describe("a wait", () => {
     () =>
       withQueue({ capacity: 3 }, async (queue, cluster) => {
         let finallyCalls = 0;
-        const worker = queue.work((_, run) =>
-          run.sleep("long", 60_000).finally(() => finallyCalls++),
+        const worker = queue.work(
+          (_, run) => run.sleep("long", 60_000).finally(() => finallyCalls++),
+          { steps: ["long"] },
         );
         await queue.addMany([1, 2, 3].map((value) => ({ value, id: `${value}` })));
         await untilState(queue, cluster, "3", "sleeping");
@@ -366,12 +399,15 @@ describe("a wait", () => {
 
   it("that is not awaited yet lets the handler go on with other work", () =>
     withQueue({}, async (queue, cluster) => {
-      queue.work(async (_, run) => {
-        const vote = run.waitForSignal(Vote);
-        await cluster.sleep(500);
-        await queue.signal(run.id, Vote, 7);
-        return vote;
-      });
+      queue.work(
+        async (_, run) => {
+          const vote = run.waitForSignal(Vote);
+          await cluster.sleep(500);
+          await queue.signal(run.id, Vote, 7);
+          return vote;
+        },
+        { steps: ["vote"] },
+      );
       expect(await queue.waitFor(await queue.add(1))).toEqual({ timedOut: false, value: 7 });
     }));
 
@@ -380,12 +416,15 @@ describe("a wait", () => {
       const job = await queue.add(1);
       for (const value of [1, "two", 3]) await queue.signal(job.id, "vote", value);
       const { log, lines } = recordingLogger();
-      (await (await cluster.client({ log })).open(numbers())).work(async (_, run) => {
-        const votes = [];
-        for (const name of ["a", "b", "c"])
-          votes.push((await run.waitForSignal(Vote, { name })).value);
-        return votes;
-      });
+      (await (await cluster.client({ log })).open(numbers())).work(
+        async (_, run) => {
+          const votes = [];
+          for (const name of ["a", "b", "c"])
+            votes.push((await run.waitForSignal(Vote, { name })).value);
+          return votes;
+        },
+        { steps: ["*"] },
+      );
       await untilState(queue, cluster, job.id, "sleeping");
       await expect(queue.signal(job.id, Vote, "four" as never)).rejects.toMatchObject({
         code: "INVALID_VALUE",
@@ -405,7 +444,7 @@ describe("a wait", () => {
     withQueue({}, async (queue, cluster) => {
       const sender = await (await cluster.client()).open(numbers());
       await sender.counts();
-      queue.work(async (_, run) => (await run.waitForSignal(Vote)).value);
+      queue.work(async (_, run) => (await run.waitForSignal(Vote)).value, { steps: ["vote"] });
       for (let afterMs = 0; afterMs < 20; afterMs++) {
         const job = await queue.add(1);
         await cluster.sleep(afterMs);
@@ -417,10 +456,13 @@ describe("a wait", () => {
 
   it("has timed out although no worker has looked, and the late signal is kept", () =>
     withQueue({}, async (queue, cluster) => {
-      queue.work(async (_, run) => [
-        await run.waitForSignal(Vote, { timeoutMs: 1_000 }),
-        await run.waitForSignal(Vote, { name: "again" }),
-      ]);
+      queue.work(
+        async (_, run) => [
+          await run.waitForSignal(Vote, { timeoutMs: 1_000 }),
+          await run.waitForSignal(Vote, { name: "again" }),
+        ],
+        { steps: ["vote", "again"] },
+      );
       const job = await queue.add(1);
       await untilState(queue, cluster, job.id, "sleeping");
       await queue.pause();
@@ -440,7 +482,10 @@ describe("a wait", () => {
     (_, gapMs) =>
       withQueue({}, async (queue, cluster) => {
         const runs: unknown[][] = [];
-        const handler = async (_: number, run: JobRun) => {
+        const handler = async (
+          _: number,
+          run: JobRun<`race:${string}` | `work:${string}` | "replay">,
+        ) => {
           const got: unknown[] = [];
           runs.push(got);
           for (let round = 0; round < 6; round++) {
@@ -452,14 +497,14 @@ describe("a wait", () => {
         };
         const job = await queue.add(1);
         if (gapMs >= 0) {
-          queue.work(handler);
+          queue.work(handler, { steps: ["race:*", "work:*", "replay"] });
           await untilState(queue, cluster, job.id, "sleeping");
         }
         for (const [at, signal] of [Stop, Vote, Vote, Stop, Stop, Vote].entries()) {
           await queue.signal(job.id, signal, at);
           await cluster.sleep(Math.max(0, gapMs));
         }
-        if (gapMs < 0) queue.work(handler);
+        if (gapMs < 0) queue.work(handler, { steps: ["race:*", "work:*", "replay"] });
         await cluster.within(20_000, queue.waitFor(job));
         expect(runs.at(-1)).toEqual([0, 1, 2, 3, 4, 5]);
         for (const got of runs) expect(got).toEqual([0, 1, 2, 3, 4, 5].slice(0, got.length));
@@ -468,12 +513,15 @@ describe("a wait", () => {
 
   it("that has lost a race does not hold up a handler that does other work", () =>
     withQueue({}, async (queue, cluster) => {
-      queue.work(async (_, run) => {
-        const limit = run.sleep("limit", 86_400_000);
-        const winner = await Promise.race([run.step("quick", () => "done"), limit]);
-        await cluster.sleep(500);
-        return winner;
-      });
+      queue.work(
+        async (_, run) => {
+          const limit = run.sleep("limit", 86_400_000);
+          const winner = await Promise.race([run.step("quick", () => "done"), limit]);
+          await cluster.sleep(500);
+          return winner;
+        },
+        { steps: ["limit", "quick"] },
+      );
       expect(await cluster.within(2_000, queue.waitFor(await queue.add(1)))).toBe("done");
     }));
 
@@ -483,11 +531,14 @@ describe("a wait", () => {
     (ms) =>
       withQueue({}, async (queue, cluster) => {
         let runs = 0;
-        queue.work(async (_, run) => {
-          runs++;
-          await Promise.race([cluster.sleep(ms), run.sleep("limit", 86_400_000)]);
-          return run.step("after", () => "done");
-        });
+        queue.work(
+          async (_, run) => {
+            runs++;
+            await Promise.race([cluster.sleep(ms), run.sleep("limit", 86_400_000)]);
+            return run.step("after", () => "done");
+          },
+          { steps: ["limit", "after"] },
+        );
         expect([await queue.waitFor(await queue.add(1)), runs]).toEqual(["done", 1]);
       }),
   );
@@ -495,17 +546,20 @@ describe("a wait", () => {
   it("wins a race in every run if it has won it once", { tags: "slow" }, () =>
     withQueue({}, async (queue, cluster) => {
       const winners: unknown[] = [];
-      queue.work(async (_, run) => {
-        const slow = run.sleep("slow", 2_000).then(() => "slow");
-        const step = run.step("step", () => cluster.sleep(1_000)).then(() => "step");
-        const quick = async () => {
-          await run.sleep("quick", 100);
-          return run.step("then", () => "quick");
-        };
-        winners.push(await Promise.race([slow, step, quick()]));
-        await run.sleep("afterwards", 60_000);
-        await run.sleep("once more", 60_000);
-      });
+      queue.work(
+        async (_, run) => {
+          const slow = run.sleep("slow", 2_000).then(() => "slow");
+          const step = run.step("step", () => cluster.sleep(1_000)).then(() => "step");
+          const quick = async () => {
+            await run.sleep("quick", 100);
+            return run.step("then", () => "quick");
+          };
+          winners.push(await Promise.race([slow, step, quick()]));
+          await run.sleep("afterwards", 60_000);
+          await run.sleep("once more", 60_000);
+        },
+        { steps: ["slow", "step", "quick", "then", "afterwards", "once more"] },
+      );
       await queue.waitFor(await queue.add(1));
       expect(winners).toEqual(["quick", "quick", "quick"]);
     }),
@@ -515,19 +569,26 @@ describe("a wait", () => {
 describe("a step log", () => {
   it("lets a new release add, remove and reorder steps, but not change their kind", () =>
     withQueue({}, async (queue, cluster) => {
-      const old = queue.work(async (_, run) => {
-        for (const name of ["a", "b", "c"]) await run.step(name, () => `old ${name}`);
-        await run.sleep("pause", 2_000);
-      });
+      const old = queue.work(
+        async (_, run) => {
+          for (const name of ["a", "b", "c"]) await run.step(name, () => `old ${name}`);
+          await run.sleep("pause", 2_000);
+        },
+        { steps: ["*"] },
+      );
       const [first, second] = [await queue.add(1), await queue.add(2)];
       await untilState(queue, cluster, second.id, "sleeping");
       await old.close();
-      const worker = queue.work(async (value, run) => {
-        if (value === 2) return run.sleep("a", 1);
-        const results = [];
-        for (const name of ["c", "d", "a"]) results.push(await run.step(name, () => `new ${name}`));
-        return results;
-      });
+      const worker = queue.work(
+        async (value, run) => {
+          if (value === 2) return run.sleep("a", 1);
+          const results = [];
+          for (const name of ["c", "d", "a"])
+            results.push(await run.step(name, () => `new ${name}`));
+          return results;
+        },
+        { steps: ["*"] },
+      );
       expect(await nextDecline(worker)).toContain('"a" was recorded as a step');
       expect(await queue.waitFor(first)).toEqual(["old c", "new d", "old a"]);
       expect(await queue.get(second.id)).toMatchObject({ attempt: 1, failures: 0 });
@@ -536,8 +597,10 @@ describe("a step log", () => {
   it("is removed with its job, even if that takes several writes", { tags: "slow" }, () =>
     withQueue({}, async (queue, cluster) => {
       const node = await cluster.client();
-      queue.work((count, run) =>
-        Promise.all(Array.from({ length: count }, (_, at) => run.sleep(`${at}`, 500_000))),
+      queue.work(
+        (count, run) =>
+          Promise.all(Array.from({ length: count }, (_, at) => run.sleep(`${at}`, 500_000))),
+        { steps: ["*"] },
       );
       await queue.remove((await queue.add(0)).id);
       await cluster.sleep(100);
@@ -554,11 +617,11 @@ describe("a step log", () => {
 
 it("a job that sleeps in a wait which a later release has removed goes on when it is promoted", () =>
   withQueue({}, async (queue, cluster) => {
-    const old = queue.work((_, run) => run.sleep("long", 1e9));
+    const old = queue.work((_, run) => run.sleep("long", 1e9), { steps: ["long"] });
     const job = await queue.add(1);
     await untilState(queue, cluster, job.id, "sleeping");
     await old.close();
-    queue.work(() => "done");
+    queue.work(() => "done", { steps: ["long"] });
     expect(await queue.promote(job.id)).toBe(true);
     await cluster.sleep(1_000);
     expect(await queue.get(job.id)).toMatchObject({ state: "completed", attempt: 1 });

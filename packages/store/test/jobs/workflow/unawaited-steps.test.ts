@@ -26,15 +26,18 @@ describe("a job whose handler has not awaited a function with steps", () => {
     withQueue({}, async (queue) => {
       let isFixed = false;
       let refunds = 0;
-      queue.work(async (_, run) => {
-        await run.step("reserve", () => {}, { compensate: () => refunds++ });
-        const handle = async (item: string) => {
-          await run.step(`charge:${item}`, item === "mug" && !isFixed ? chargeMug : () => {});
-          if (ships) await run.step(`ship:${item}`, () => {});
-        };
-        if (isFixed) await Promise.all(items.map(handle));
-        else items.forEach(handle);
-      });
+      queue.work(
+        async (_, run) => {
+          await run.step("reserve", () => {}, { compensate: () => refunds++ });
+          const handle = async (item: string) => {
+            await run.step(`charge:${item}`, item === "mug" && !isFixed ? chargeMug : () => {});
+            if (ships) await run.step(`ship:${item}`, () => {});
+          };
+          if (isFixed) await Promise.all(items.map(handle));
+          else items.forEach(handle);
+        },
+        { steps: ["reserve", "charge:*", "ship:*"] },
+      );
       const job = await queue.add(1);
       await expect(queue.waitFor(job)).rejects.toThrow(new RegExp(`"${lost}".*Promise.all`));
       isFixed = true;
@@ -46,7 +49,7 @@ describe("a job whose handler has not awaited a function with steps", () => {
     }),
   );
 
-  it.each<[string, (run: JobRun) => Promise<unknown>, string]>([
+  it.each<[string, (run: JobRun<string>) => Promise<unknown>, string]>([
     [
       "wraps the error",
       (run) => run.step("a", failOnce).catch((cause) => Promise.reject(new Error("no", { cause }))),
@@ -64,7 +67,7 @@ describe("a job whose handler has not awaited a function with steps", () => {
     ],
   ])("becomes a dead letter if that function %s", (_, forgotten, lost) =>
     withQueue({}, async (queue) => {
-      queue.work((_, run) => void forgotten(run));
+      queue.work((_, run) => void forgotten(run), { steps: ["*"] });
       await expect(queue.waitFor(await queue.add(1))).rejects.toThrow(lost);
     }),
   );
@@ -72,14 +75,17 @@ describe("a job whose handler has not awaited a function with steps", () => {
   it("completes if all those steps finish, also when it is replayed", { tags: "slow" }, () =>
     withQueue({}, async (queue) => {
       let runs = 0;
-      queue.work((isParent, run) => {
-        if (!isParent) return;
-        items.forEach(async (item) => {
-          await run.step(item, () => {});
-        });
-        if (++runs === 1) throw new Error("planned");
-        void (async () => await run.startChild("child", numbers(), 0, { id: "child" }))();
-      });
+      queue.work(
+        (isParent, run) => {
+          if (!isParent) return;
+          items.forEach(async (item) => {
+            await run.step(item, () => {});
+          });
+          if (++runs === 1) throw new Error("planned");
+          void (async () => await run.startChild("child", numbers(), 0, { id: "child" }))();
+        },
+        { steps: ["*"] },
+      );
       await queue.waitFor(await queue.add(1));
       await queue.waitFor("child");
       expect(runs).toBe(2);
@@ -92,18 +98,18 @@ describe("a job whose handler has not awaited a function with steps", () => {
     () =>
       withQueue({}, async (queue, cluster) => {
         const begun = Promise.withResolvers<void>();
-        const handler = async (_: number, run: JobRun) => {
+        const handler = async (_: number, run: JobRun<string>) => {
           begun.resolve();
           await cluster.sleep(100);
           items.forEach(async (item) => {
             await run.step(item, () => {});
           });
         };
-        const first = queue.work(handler);
+        const first = queue.work(handler, { steps: ["*"] });
         const job = await queue.add(1);
         await begun.promise;
         await first.close();
-        queue.work(handler);
+        queue.work(handler, { steps: ["*"] });
         await queue.waitFor(job);
         expect(await timeline(queue, job.id)).toEqual(items.map((item) => `${item} completed`));
       }),
@@ -115,12 +121,12 @@ describe.each([false, true])(
   (replayEveryStep) => {
     type Pause = (ms: number) => Promise<unknown>;
     const down = (pause: Pause) => () => pause(2_000).then(() => Promise.reject(new Error("503")));
-    const twoSteps = async (run: JobRun, pause: Pause) => {
+    const twoSteps = async (run: JobRun<"a" | "b">, pause: Pause) => {
       await run.step("a", () => pause(1_000));
       await run.step("b", () => pause(1_000));
     };
 
-    it.each<[string, (run: JobRun, pause: Pause) => unknown]>([
+    it.each<[string, (run: JobRun<string>, pause: Pause) => unknown]>([
       [
         "a timeout around a step that then fails",
         (run, pause) => Promise.race([run.step("a", down(pause)), pause(500)]),
@@ -176,7 +182,7 @@ describe.each([false, true])(
             await handler(run, pause);
             return "done";
           },
-          { replayEveryStep },
+          { steps: ["*"], replayEveryStep },
         );
         expect(await queue.waitFor(await queue.add(1))).toBe("done");
       }),
