@@ -27,7 +27,7 @@ const Board = defineView("board", {
 });
 
 export async function openBoard(node: Node): Promise<View<number>> {
-  const board = node.views.fold(Board);
+  const board = node.views.fold(Board, { producers: "all" });
   await board.when.ready();
   return board; // board.get("EURUSD") follows the feed from now on
 }

@@ -75,7 +75,10 @@ test("no callback runs in the context of a request, and each request keeps its o
       storage: "memory",
     });
     await tally.when.online();
-    const [sales, count] = [node.streams.produce(Sales), node.views.fold(Count)];
+    const [sales, count] = [
+      node.streams.produce(Sales),
+      node.views.fold(Count, { producers: "all" }),
+    ];
     const [elected, scheduled] = [Promise.withResolvers<true>(), Promise.withResolvers<true>()];
     void node.lead("leader", ({ signal }) => {
       elected.resolve(note("elected function"));

@@ -75,7 +75,7 @@ async function openEverything(network: SimulatedNetwork) {
     key,
     producer: node.streams.produce(Numbers),
     consumer: node.streams.consume(Numbers),
-    view: node.views.fold(Sum),
+    view: node.views.fold(Sum, { producers: "one" }),
     zone: await node.zones.join(Everyone),
     map: await node.open(Counts),
     set: await node.open(defineSet("set", values)),
@@ -214,7 +214,7 @@ it("every function refuses an option that it does not have", () =>
     // A refused call leaves nothing behind that would be in the way of the corrected one.
     node.streams.produce(Other);
     node.functions.serve(Double, (n) => 2 * n);
-    node.views.fold(OtherSum);
+    node.views.fold(OtherSum, { producers: "one" });
     expect([await map.size(), (await queue.counts()).waiting]).toEqual([0, 0]);
   }));
 
@@ -272,7 +272,7 @@ describe("a rule of the wrong shape never means everyone", () => {
         (allow) => node.functions.serve(Double, (n) => n, { allow }),
         (peers) => node.functions.when.available(Double, { peers }),
         (peers) => node.discovery.when.discovered({ peers }),
-        (peers) => node.views.fold(OtherSum, { peers }),
+        (peers) => node.views.fold(OtherSum, { producers: "one", peers }),
         (consume) => defineStream("a", { allow: { consume } }),
         (call) => defineFunction("a", { allow: { call } }),
         (call) => defineZone("a", { join: () => true, call }),
@@ -306,7 +306,7 @@ describe("a rule of the wrong shape never means everyone", () => {
       await source.streams.produce(Numbers, { recent: {} }).send(1);
 
       const peers = (async () => false) as never;
-      const view = reader.views.fold(Sum, { peers });
+      const view = reader.views.fold(Sum, { producers: "one", peers });
       const consumer = reader.streams.consume(Numbers);
       await network.within(10_000, consumer.when.subscribed());
       await network.sleep(10_000);

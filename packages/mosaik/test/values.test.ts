@@ -96,7 +96,7 @@ it("consumers, filters, keys, late consumers and views of a stream see items nor
     expect(await take(late, 1)).toEqual([{ price: 600 }]);
     const initial = bank.streams.consume(Prices, { start: "initial-state", merge: true });
     expect(await take(initial, 1)).toEqual([{ price: 900 }]);
-    const total = bank.views.fold(Total);
+    const total = bank.views.fold(Total, { producers: "one" });
     await network.sleep(10_000);
     expect(total.get("all")).toBe(900); // the initial state stands for both items
   }));

@@ -34,6 +34,9 @@ const Revenue = defineView("revenue", {
   reduce: (sum, sale) => sum + sale.cents,
 });
 node.views.fold(Revenue, {});
+const Total = defineView("total", { from: Live, acceptPartial: true, initial: () => 0, reduce: (sum) => sum + 1 });
+node.views.fold(Total, { producers: "one" });
+node.streams.record(Live, await node.open(Sales), { unknownFields: "keep" });
 await node.functions.call(Quote, { symbol: "ETH" });
 await node.functions.call(Count, undefined, { timeoutMs: 100 });
 await createNode({ network: "shop", seeds: ["db:4180"] });
@@ -56,6 +59,8 @@ const mistakes = [
   { right: "sale.cents", wrong: "sale.city", says: "'string' is not assignable to type 'number" },
   { right: "from: Sales", wrong: "from: Live", says: "'acceptPartial' is missing" },
   { right: "Revenue, {}", wrong: "Revenue, { peers: () => true }", says: "'peers' does not exist" },
+  { right: 'producers: "one"', wrong: "", says: "'producers' is missing" },
+  { right: 'unknownFields: "keep"', wrong: "", says: "'unknownFields' is missing" },
   { right: "symbol:", wrong: "symbl:", says: "Did you mean to write 'symbol'?" },
   { right: '"ETH"', wrong: "1", says: "'number' is not assignable to type 'string'" },
   { right: '(Quote, { symbol: "ETH" })', wrong: "(Quote)", says: "Expected 2-3 arguments" },

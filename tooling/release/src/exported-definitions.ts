@@ -93,7 +93,7 @@ export async function start() {
     consumer: node.streams.consume(Sales),
     subscription: await node.topics.subscribe(Chat, pattern`>`),
     deliveries: node.streams.consume(Sales, { start: "initial-state" }).deliveries(),
-    view: node.views.fold(Total),
+    view: node.views.fold(Total, { producers: "one" }),
     served: node.functions.serve(Double, (number) => 2 * number),
     call: node.functions.call,
     group,

@@ -43,6 +43,7 @@ import { movePromises } from "../../../packages/store/test/spaces/simulation/pro
 import { moveRaces } from "../../../packages/store/test/spaces/simulation/races.ts";
 import { moves } from "../../../packages/store/test/spaces/simulation/workload.ts";
 import { contention } from "../../../packages/store/test/transaction/simulation/contention.ts";
+import { copies } from "../../../packages/store/test/view/copies/simulation/workload.ts";
 import { feeds } from "../../../packages/store/test/view/feeds/simulation/workload.ts";
 import { retainedViews } from "../../../packages/store/test/view/retention/simulation/workload.ts";
 import { fleet } from "../../../packages/streams/test/fleet/simulation/workload.ts";
@@ -119,6 +120,7 @@ const solitary: readonly Workload[] = [
   recording,
   // It aims its own faults, and half of its seeds must be free of them.
   feeds,
+  copies,
   // It needs no data nodes, and some of its seeds must be free of faults.
   machines,
   sequencer,

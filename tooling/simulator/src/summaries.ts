@@ -45,6 +45,7 @@ const summaries: Readonly<Record<string, string>> = {
   "recorder-restarts":
     "Recorders of a feed without recent items that are away for up to ten minutes",
   feeds: "Views of a stream whose feeds come, go and refuse",
+  copies: "Views of a stream whose sources have standbys and overlapping deploys",
   recording: "Recorders that join, close, crash and pause during outages, beside deployed feeds",
   restores: "Crashes and power failures during a restore",
   "retained-views": "Exact views under a retention, through crashes, migrations and a rollback",

@@ -417,7 +417,9 @@ const starters: Record<string, (scene: Scene) => Running | Promise<Running>> = {
     untilClosed(node.views.fold(Sum, { signal }), (view) => view.when.ready()),
   "fold() of a stream": ({ node, signal }) => {
     node.streams.produce(Stream);
-    return untilClosed(node.views.fold(LiveSum, { signal }), (view) => view.when.ready());
+    return untilClosed(node.views.fold(LiveSum, { producers: "one", signal }), (view) =>
+      view.when.ready(),
+    );
   },
   "replica()": async ({ node, signal }) => {
     const loading = (await node.open(Prices)).replica({ signal });

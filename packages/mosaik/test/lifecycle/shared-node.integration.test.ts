@@ -91,7 +91,7 @@ const application = (edition: number): string => `
   const mails = await node.open(defineQueue("mails", { schema: z.string() }));
   mails.work(() => note("job"), { concurrency: 5 });
   const orders = node.streams.produce(Orders, { initialState: () => [${edition}] });
-  node.views.fold(defineView("none", { from: defineStream("none", {}), acceptPartial: true, initial: () => 0, reduce: () => 0 }));
+  node.views.fold(defineView("none", { from: defineStream("none", {}), acceptPartial: true, initial: () => 0, reduce: () => 0 }), { producers: "all" });
   const worker = node.streams.work(Orders, "shipping", () => note("item"));
   node.schedule("tick", "@yearly", () => {});
   const elected = Promise.withResolvers();

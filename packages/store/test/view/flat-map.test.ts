@@ -92,7 +92,7 @@ test.each(["get", "entries"] as const)(
       const producer = (await viewer(cluster)).streams.produce(from, { recent: { items: 4 } });
       await producer.send("b");
       await cluster.sleep(100);
-      const view = (await viewer(cluster)).views.fold(Letters);
+      const view = (await viewer(cluster)).views.fold(Letters, { producers: "all" });
       await view.when.ready();
       if (read === "get") view.get("b");
       else view.entries();

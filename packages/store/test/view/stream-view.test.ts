@@ -16,6 +16,8 @@ const Total = defineView("total", {
   },
 });
 
+const parts = { producers: "all" } as const;
+
 /** Starts a producer whose state is the sum of what it has sent, beginning with `total`. */
 async function withState(cluster: Cluster, total: number) {
   const node = await viewer(cluster);
@@ -39,7 +41,7 @@ test("without a data node, a view folds the recent items and counts those that i
     const producer = (await viewer(cluster)).streams.produce(Amounts, { recent: { items: 3 } });
     for (const amount of [1, 2, 4, -1, 8]) await producer.send(amount);
     await cluster.sleep(100);
-    const view = (await viewer(cluster)).views.fold(Total);
+    const view = (await viewer(cluster)).views.fold(Total, parts);
     await view.when.ready();
     expect([view.get(), view.missed, view.partial]).toEqual([12, 3, true]);
     await producer.send(16);
@@ -51,7 +53,7 @@ test("a state is not counted twice after a lost connection or a restart of its p
   inCluster(async (cluster) => {
     const [a, b] = [await withState(cluster, 1), await withState(cluster, 100)];
     const node = await viewer(cluster);
-    const view = node.views.fold(Total);
+    const view = node.views.fold(Total, parts);
     await view.when.ready();
     expect(view.get()).toBe(101);
     let highest = 0;
@@ -74,7 +76,7 @@ test("a state is not counted twice after a lost connection or a restart of its p
 
 test("a view keeps the last state while no producer runs, and a new node's state replaces it", () =>
   inCluster(async (cluster) => {
-    const view = (await viewer(cluster)).views.fold(Total);
+    const view = (await viewer(cluster)).views.fold(Total, parts);
     const first = await withState(cluster, 5);
     await view.when.ready();
     await first.node.close();
@@ -91,7 +93,7 @@ test("a view counts the items that it lacks of a producer without a state that h
     const start = () => source.streams.produce(Amounts, { recent: { items: 1 } });
     const first = start();
     await first.send(1);
-    const view = node.views.fold(Total);
+    const view = node.views.fold(Total, parts);
     await view.when.ready();
     cluster.memory.partition([source.peer]);
     await cluster.sleep(20_000);
@@ -114,7 +116,7 @@ test("a view of a live stream has to accept partial answers, and never claims to
     await first.send(100);
     await first.close();
     await source.streams.produce(Amounts, { recent: {} }).send(1);
-    const view = (await viewer(cluster)).views.fold(Total);
+    const view = (await viewer(cluster)).views.fold(Total, parts);
     expect(() => view.get()).toThrow("is not ready");
     await view.when.ready();
     expect([view.get(), view.missed, view.partial]).toEqual([1, 0, true]);
@@ -141,7 +143,7 @@ test("a view waits for a feed that starts slowly", () =>
     await withState(cluster, 1);
     const slow = await broken(cluster, 100);
     const node = await viewer(cluster);
-    const view = node.views.fold(Total);
+    const view = node.views.fold(Total, parts);
     await cluster.sleep(3_000);
     slow.mend();
     await view.when.ready();
@@ -154,7 +156,7 @@ test.each(["answers", "leaves"])(
     inCluster(async (cluster) => {
       const [healthy, other] = [await withState(cluster, 1), await broken(cluster, 100)];
       const node = await viewer(cluster);
-      const view = node.views.fold(Total);
+      const view = node.views.fold(Total, parts);
       await cluster.sleep(9_500);
       expect([view.when.ready().met, problemsOf(node)]).toEqual([false, []]);
       await cluster.sleep(1_500);
@@ -181,7 +183,7 @@ test(
     inCluster(async (cluster) => {
       await broken(cluster, 0);
       let feed = await withState(cluster, 100);
-      const view = (await viewer(cluster)).views.fold(Total);
+      const view = (await viewer(cluster)).views.fold(Total, parts);
       await view.when.ready();
       for (let total = 101; total <= 112; total++) {
         await feed.node.close();
@@ -197,7 +199,7 @@ test("refusing feeds that keep appearing do not prolong the wait", () =>
   inCluster(async (cluster) => {
     await withState(cluster, 1);
     await broken(cluster, 0);
-    const view = (await viewer(cluster)).views.fold(Total);
+    const view = (await viewer(cluster)).views.fold(Total, parts);
     for (let left = 3; left > 0; left--) {
       await cluster.sleep(4_000);
       await broken(cluster, 0);
@@ -213,7 +215,7 @@ test("a view makes room for itself at a producer that allows one consumer", () =
     const other = await withState(cluster, 100);
     start(1);
     const node = await viewer(cluster);
-    const view = node.views.fold(Total);
+    const view = node.views.fold(Total, parts);
     await view.when.ready();
     await other.node.close();
     await cluster.sleep(30_000);
@@ -226,8 +228,8 @@ test("a feed that does not allow the node is a problem without a wait, unless `p
     const closed = await viewer(cluster);
     closed.streams.produce(Amounts, { initialState: () => [100], allow: () => false });
     const [all, choosy] = [await viewer(cluster), await viewer(cluster)];
-    const view = all.views.fold(Total);
-    choosy.views.fold(Total, { peers: ({ peer }) => peer !== closed.peer });
+    const view = all.views.fold(Total, parts);
+    choosy.views.fold(Total, { ...parts, peers: ({ peer }) => peer !== closed.peer });
     await cluster.sleep(2_000);
     expect(view.get()).toBe(1);
     await cluster.sleep(10_000);

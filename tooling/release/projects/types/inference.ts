@@ -61,7 +61,11 @@ const Live = defineView("live", {
   initial: () => 0,
   reduce: (sum, cents) => sum + cents,
 });
-typeOf(node.views.fold(Live, { peers: () => true })) satisfies Exactly<View<number>>;
+typeOf(node.views.fold(Live, { producers: "all", peers: () => true })) satisfies Exactly<
+  View<number>
+>;
+// @ts-expect-error a view of a stream must say whether its producers are parts or copies
+node.views.fold(Live);
 
 export function countEvents<Event>(
   from: EventLogDefinition<Event>,
@@ -88,6 +92,7 @@ export function countItems<Item>(
       initial: () => 0,
       reduce: (count) => count + 1,
     }),
+    { producers: ({ tags }) => [...tags].join() },
   );
 }
 

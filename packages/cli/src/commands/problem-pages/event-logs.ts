@@ -48,7 +48,7 @@ export const eventLogPages: ProblemPages = {
   },
   "view.lacks-producer": {
     text: [
-      "A producer of its stream has refused it or been out of reach for ten seconds, and the message says why. Read the log of that producer and check the connection, or leave it out with the option `peers` of `fold()`. The problem ends when the producer answers or leaves.",
+      "A producer of its stream has refused it or been out of reach for ten seconds, or `producers` gives it no source. The message says why. Read the log of that producer and check the connection, or leave it out with the option `peers` of `fold()`. The problem ends when the producer answers or leaves.",
     ],
     see: ["Views and recordings"],
   },

@@ -48,3 +48,20 @@ export const sampleLimits = {
   /** A check reads through at most this many events between two samples, and otherwise asks for another page. */
   skippedEvents: 1_000,
 } as const;
+
+/** How long a pass waits for a producer that refuses it or cannot be reached, in milliseconds. */
+export const producerWaitMs = 10_000;
+
+/** When a view of a stream leaves the producer that it folds for another of the same source. Times are in milliseconds. */
+export const producerSwitch = {
+  /** The producer must have been silent for this long when the other sends. */
+  silentMs: 10_000,
+  /**
+   * It has this much more time if the other has a state. Copies of a quiet feed send at about the same moment, and each
+   * switch between them would fetch all states again.
+   */
+  graceMs: 1_000,
+} as const;
+
+/** A view remembers the sources of this many producers that have left, and forgets the earliest beyond that. */
+export const formerProducersMax = 256;

@@ -1,8 +1,6 @@
 import type { PeerId } from "@mosaik/primitives";
 import type { ProducerStanding, ProducerSurvey } from "@mosaik/streams/internal";
-
-/** How long a pass waits for a producer that refuses it or cannot be reached, in milliseconds. */
-const producerWaitMs = 10_000;
+import { producerWaitMs } from "./config.ts";
 
 /** What a pass knows about a producer. It is forgotten when the producer leaves the catalog. */
 interface Known {
@@ -77,19 +75,28 @@ export class PassProducers {
     for (const [peer, standing] of producers) this.#note(peer, standing);
     if ([...producers.values()].some(({ isSubscribed }) => isSubscribed))
       this.#newcomersDueMs ??= nowMs + producerWaitMs;
-    if ([...this.#withState].some((peer) => !producers.get(peer)?.isSubscribed)) this.#outdate();
+    if ([...this.#withState].some((peer) => !producers.get(peer)?.isSubscribed)) this.outdate();
   }
 
   /** Returns true if the pass is to fold this state, which has just arrived. */
   takeState(producer: PeerId): boolean {
     const known = this.#known.get(producer);
     if (this.#withState.has(producer) || known?.hasAnswered) {
-      this.#outdate();
+      this.outdate();
       return false;
     }
     if (this.#isOutdated && !known?.isAdmitted) return false;
     this.#withState.add(producer);
     return true;
+  }
+
+  /** Takes note that another pass has to follow this one. */
+  outdate(): void {
+    if (this.#isOutdated) return;
+    this.#isOutdated = true;
+    // The catalog can show a successor before the end of its predecessor's subscription has arrived.
+    for (const known of this.#known.values())
+      known.isAdmitted = known.isOriginal || known.standing.isSubscribed;
   }
 
   #note(peer: PeerId, standing: ProducerStanding): void {
@@ -115,14 +122,6 @@ export class PassProducers {
       // A large state may take as long as it needs.
       known.dueMs = undefined;
     }
-  }
-
-  #outdate(): void {
-    if (this.#isOutdated) return;
-    this.#isOutdated = true;
-    // The catalog can show a successor before the end of its predecessor's subscription has arrived.
-    for (const known of this.#known.values())
-      known.isAdmitted = known.isOriginal || known.standing.isSubscribed;
   }
 
   #isOverdue({ dueMs }: Known): boolean {

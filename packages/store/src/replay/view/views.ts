@@ -15,7 +15,7 @@ import {
 import { type ReportedView, ViewsSection } from "./diagnostics.ts";
 import type { AnyViewDefinition } from "./entries.ts";
 import { LogView } from "./log-view.ts";
-import { type FoldOptions, StreamView } from "./stream-view.ts";
+import { checkProducers, type FoldOptions, StreamView } from "./stream-view.ts";
 import type { View } from "./view.ts";
 
 /**
@@ -84,10 +84,12 @@ export class Views {
    * event, or with the shared checkpoint if it has a `version`, and outlasts outages of the data nodes.
    *
    * A view of a live stream begins with the initial state and the recent items of each producer, and
-   * needs no data node. Only such a view has the option `peers`.
+   * needs no data node. It requires the option `producers`, which says whether they are parts or copies of
+   * each other, and only such a view has the option `peers`.
    *
    * @returns The view, which cannot be read until `when.ready()` is met.
-   * @throws `ALREADY_EXISTS` if this node already folds the view, and `CLOSED` if the node is closed.
+   * @throws `ALREADY_EXISTS` if this node already folds the view, `CLOSED` if the node is closed, and
+   * `TypeError` if an option is missing or invalid.
    * @example
    * ```ts
    * const view = node.views.fold(Revenue);
@@ -100,16 +102,20 @@ export class Views {
    */
   fold<From, Event, Value, Info, Part = Event>(
     definition: ViewDefinition<From, Event, Value, Info, Part>,
-    options?: Info extends ItemInfo ? FoldOptions : Pick<FoldOptions, "signal">,
+    ...options: Info extends ItemInfo
+      ? [options: FoldOptions]
+      : [options?: Pick<FoldOptions, "signal">]
   ): Info extends ItemInfo ? View<Value> : LogView<Value>;
   fold(
     definition: LogViewDefinition<unknown, unknown> | StreamViewDefinition<unknown, unknown>,
-    options: FoldOptions = {},
+    options: Partial<FoldOptions> = {},
   ): View<unknown> {
     if (this.#isClosed) throw new MosaikError("CLOSED", "the views service is closed");
     checkDefinition(definition, "defineView");
-    checkOptions("fold()", options, { signal: true, ...(!isOfLog(definition) && { peers: true }) });
-    const { signal, ...choice } = options;
+    const ofStream = !isOfLog(definition) && { producers: true, peers: true };
+    checkOptions("fold()", options, { signal: true, ...ofStream });
+    if (ofStream) checkProducers(options.producers);
+    const { signal, ...choice } = options as FoldOptions; // a view of a log uses only `signal`
     const { name, version, from } = definition;
     const id = `${version} ${name}`;
     // A reloaded module may have changed the view's functions.
@@ -128,7 +134,14 @@ export class Views {
     };
     const view: View<unknown> = isOfLog(definition)
       ? new LogView(this.#client, this.#adapt(definition), onClose)
-      : new StreamView(this.#context, this.#streams, this.#adapt(definition), choice, onClose);
+      : new StreamView(
+          this.#context,
+          this.#streams,
+          this.#client.discovery,
+          this.#adapt(definition),
+          choice,
+          onClose,
+        );
     const identity = { name, ...(version !== undefined && { version }), from: from.name };
     this.#folded.set(id, { view, identity });
     aborting = closeOnAbort(signal, view, this.#context.log);

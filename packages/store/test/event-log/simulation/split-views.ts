@@ -243,7 +243,7 @@ class Viewers implements WorkloadRun {
       ...others,
     });
     await using producer = node.streams.produce(from);
-    await using view = node.views.fold(Split);
+    await using view = node.views.fold(Split, { producers: "all" });
     await view.when.ready();
     const watching = this.#watch(view, steps);
     for (let serial = 0; serial < 30; serial++) {

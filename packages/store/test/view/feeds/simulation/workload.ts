@@ -59,7 +59,7 @@ class FeedsRun implements WorkloadRun {
     const node = machine.process?.node;
     if (node === undefined) throw new Error(`${machine.name} does not run`);
     await this.#boards.get(machine)?.view.close();
-    const board = { name: machine.name, node, view: node.views.fold(Sums) };
+    const board = { name: machine.name, node, view: node.views.fold(Sums, { producers: "all" }) };
     this.#boards.set(machine, board);
     if (this.#plan.isCalm) void this.#watch(board);
   }
