@@ -37,10 +37,13 @@ test("time passes while a step or its compensation awaits its transaction", asyn
   await using cluster = await createTestCluster({ dataNodes: 1, latencyMs: [1, 2], patienceMs });
   const jobs = await (await cluster.addNode()).open(Jobs);
   const count = (step: Step) => step.transaction((tx) => tx.open(Counts).increment("steps"));
-  jobs.work(async (_, run) => {
-    await run.step("count", count, { compensate: (_, step) => count(step) });
-    throw new PermanentError("refused");
-  });
+  jobs.work(
+    async (_, run) => {
+      await run.step("count", count, { compensate: (_, step) => count(step) });
+      throw new PermanentError("refused");
+    },
+    { steps: ["count"] },
+  );
   await expect(jobs.waitFor(await jobs.add("a"))).rejects.toThrow("refused");
   expect(await (await (await cluster.addNode()).open(Counts)).get("steps")).toBe(2);
 });

@@ -320,7 +320,8 @@ describe("a job without a list", () => {
     withJob(async (job) => {
       await job.recordWithoutList("charge");
       expect(await job.run(...release("pay wait"))).toContain('"charge"');
-      expect(await job.run("check charge pay wait", guarded)).toBe("sleeping");
+      await job.run("check charge pay wait", guarded);
+      expect(await timeline(job.queue, "a")).toEqual(["charge completed", "wait waiting"]);
       await job.approve();
       await job.run("charge wait", (run) => [run.has("charge"), run.has("wait")]);
       expect(await job.queue.waitFor("a")).toEqual([true, false]);
