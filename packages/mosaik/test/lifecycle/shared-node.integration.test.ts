@@ -79,6 +79,30 @@ test("on a shared node, items that were packed before a reload reach a consumer 
   await cluster.world.settle(story());
 });
 
+test("on a shared node, a reload brings its stateChanges, and a state keeps the items that are pending", async () => {
+  const cluster = new Cluster(1);
+  const schema = z.object({ id: z.number() });
+  const Before = mosaik.defineStream("orders", { schema });
+  const After = mosaik.defineStream("orders", {
+    schema: z.object({ note: z.string().optional(), ...schema.shape }),
+  });
+  const story = async (): Promise<void> => {
+    await using node = await sharedNode(cluster.options());
+    const options = { requiredGroups: ["billing"], initialState: () => [{ id: 0 }] };
+    const afterSend = { ...options, stateChanges: "after-send" } as const;
+    const handled = { until: "handled", signal: new AbortController().signal } as const;
+    await node.streams.produce(Before, options).when.online();
+    const sending = node.streams.produce(Before, afterSend).send({ id: 1 }, handled);
+    node.streams.produce(After, afterSend);
+    const late = node.streams.consume(After, { start: "initial-state" });
+    const { value } = await late.deliveries()[Symbol.asyncIterator]().next();
+    expect(value).toMatchObject({ items: [{ id: 0 }, { id: 1 }] });
+    node.streams.work(After, "billing", () => {});
+    await sending;
+  };
+  await cluster.world.settle(story());
+});
+
 /** A module of an application that starts one of everything. Each handler notes the edition of its code. */
 const application = (edition: number): string => `
   import { z } from "zod";

@@ -10,6 +10,8 @@ import type { SendInput } from "../send-errors.ts";
  */
 export class HandledSend {
   readonly input: SendInput;
+  /** Its encoded items that have been queued, if the producer's state lacks them until the call resolves. */
+  readonly itemsBeyondState: Uint8Array[] = [];
   readonly #result = Promise.withResolvers<void>();
   /** The copies of its items that groups have queued and not handled, each with the function that withdraws it. */
   readonly #queued = new Map<object, () => void>();

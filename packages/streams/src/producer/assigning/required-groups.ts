@@ -78,6 +78,11 @@ export class RequiredGroups {
     this.#packed.set(sequence, send);
   }
 
+  /** The encoded items of pending calls that the producer's state lacks, in the order in which they were queued. */
+  *itemsBeyondState(): Iterable<Uint8Array> {
+    for (const send of this.#sends) yield* send.itemsBeyondState;
+  }
+
   /** Adds the current pack to all groups. */
   push(pack: GroupPack): void {
     for (const group of this.all) group.push(pack, this.#packed);
