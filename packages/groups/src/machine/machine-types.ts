@@ -1,6 +1,7 @@
 // The types of a handle's calls, which are inferred from the schemas and handlers of a machine.
 
 import type { Infer, Schema } from "@mosaik/primitives";
+import type { IsSame, TakenByAll } from "./common-input.ts";
 import type { MachineDefinition } from "./machine-definition.ts";
 import type { ApplyContext } from "./state-machine.ts";
 
@@ -50,10 +51,6 @@ type IsCopy<State, Result> = Result extends State
     : false
   : false;
 
-/** Unlike `extends`, this comparison sees `readonly`. */
-type IsSame<One, Other> =
-  (<Any>() => Any extends One ? 1 : 0) extends <Any>() => Any extends Other ? 1 : 0 ? true : false;
-
 /** The handlers of queries, by name. */
 export type QueryHandlers<State> = Readonly<
   Record<string, (state: State, input: never) => unknown>
@@ -65,21 +62,27 @@ export type CommandName<Machine extends MachineDefinition> = NameOf<Machine["app
 /** The names of a machine's queries. */
 export type QueryName<Machine extends MachineDefinition> = NameOf<Machine["query"]>;
 
-/** What a caller passes to a command: the input of its schema, or else the second parameter of its handler. */
+/**
+ * What a caller passes to a command: the input of its schema, or else the second parameter of its handler. Each earlier
+ * handler of that name that has no schema must take all of it too.
+ */
 export type CommandInput<
   Machine extends MachineDefinition,
   Name extends CommandName<Machine>,
-> = (Name extends keyof Machine["commands"]
-  ? SchemaInput<Machine["commands"][Name]>
-  : HandlerInput<Machine["apply"][Name], undefined>) &
-  UncheckedInput<Machine["previous"], "apply", Name>;
+> = Understood<
+  Name extends keyof Machine["commands"]
+    ? SchemaInput<Machine["commands"][Name]>
+    : HandlerInput<Machine["apply"][Name], undefined>,
+  Machine["previous"],
+  "apply",
+  Name
+>;
 
-/** What a caller passes to a query: the second parameter of its handler. */
+/** What a caller passes to a query: the second parameter of its handler. Each earlier handler must take all of it too. */
 export type QueryInput<
   Machine extends MachineDefinition,
   Name extends QueryName<Machine>,
-> = HandlerInput<Machine["query"][Name], undefined> &
-  UncheckedInput<Machine["previous"], "query", Name>;
+> = Understood<HandlerInput<Machine["query"][Name], undefined>, Machine["previous"], "query", Name>;
 
 /** What a command returns. Any version that has the command may be in force, so this is the union of their results. */
 export type CommandOutput<
@@ -134,15 +137,23 @@ type HandlerInput<Handler, IfIgnored> = Handler extends (
     : Rest[0]
   : unknown;
 
-/** The input must also suit each earlier handler that no schema protects, because that handler may be in force. */
-type UncheckedInput<Earlier, Kind extends Table, Name> = Earlier extends MachineDefinition
-  ? ([Kind, Name] extends ["apply", keyof Earlier["commands"]]
-      ? unknown
-      : Name extends keyof Earlier[Kind]
-        ? HandlerInput<Earlier[Kind][Name], unknown>
-        : unknown) &
-      UncheckedInput<Earlier["previous"], Kind, Name>
-  : unknown;
+/** Narrows an input to what each earlier handler takes, because that handler may be in force. */
+type Understood<Input, Earlier, Kind extends Table, Name> = TakenByAll<
+  Input,
+  UncheckedInputs<Earlier, Kind, Name>
+>;
+
+/** The inputs of the earlier handlers that no schema protects. */
+type UncheckedInputs<Earlier, Kind extends Table, Name> = Earlier extends MachineDefinition
+  ? [
+      ...([Kind, Name] extends ["apply", keyof Earlier["commands"]]
+        ? []
+        : Name extends keyof Earlier[Kind]
+          ? [HandlerInput<Earlier[Kind][Name], never>]
+          : []),
+      ...UncheckedInputs<Earlier["previous"], Kind, Name>,
+    ]
+  : [];
 
 type Output<Machine, Kind extends Table, Name> = Machine extends MachineDefinition
   ?
