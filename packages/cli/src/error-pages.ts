@@ -57,7 +57,8 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
     hint: "go on from the oldest event that is left, or raise retain in the definition of the log",
   },
   HANDLER_FAILED: {
-    meaning: "The handler of a function, a query or a diagnostics action threw an error.",
+    meaning:
+      "The handler of a function, a command, a query or a diagnostics action threw an error.",
     hint: "read the message, and the log of the node that handled the request",
   },
   JOB_FAILED: {

@@ -485,8 +485,10 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
    * `UNKNOWN_OUTCOME` if its member passes it by restoring a snapshot. Of an entry that exceeds this limit by itself,
    * only the results within an equal share are kept.
    *
-   * @throws `REJECTED` if the machine threw. `data.reason` says why.
-   * @throws `HANDLER_FAILED` if the command was applied, but the codec cannot encode its result.
+   * @throws `REJECTED` if the handler threw a `Rejection`, or the group switched to a version that does not accept the
+   * command. `data.reason` says why.
+   * @throws `HANDLER_FAILED` if the handler threw anything else or returned a promise, or if the codec cannot encode its
+   * result. The state may have changed, so read it before you retry.
    * @throws `NO_QUORUM` if there was no leader in time. The command was not applied, and you can
    * retry.
    * @throws `UNKNOWN_OUTCOME` if the command was sent but not confirmed. It is applied at most
@@ -516,8 +518,9 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
    * applied in order with no other command between them, and either all or none are committed. This
    * is not a transaction: if the machine rejects one command, the others still take effect.
    *
-   * @throws `REJECTED` if the machine rejected any command. `data.outcomes` has the outcome of
-   * each.
+   * @throws `HANDLER_FAILED` if that is the error of any command, or else `REJECTED` if any was rejected.
+   * `data.outcomes` has the outcome of each, whose `kind` is `"result"` with a `result`, `"rejected"` or `"failed"` with a
+   * `reason`, or `"lost-result"` if the codec cannot encode the result.
    * @throws `RangeError` if there are no commands or too many, and the errors of
    * {@link Group.execute}.
    * @example
@@ -537,7 +540,7 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
    *
    * Its `signal` works as for {@link Group.execute}, even after the call has resolved.
    *
-   * @throws The errors of {@link Group.execute}, except `REJECTED`.
+   * @throws The errors of {@link Group.execute}, except `REJECTED` and `HANDLER_FAILED`.
    * @example
    * ```ts
    * const position = await group.feed("add", 1);
@@ -551,7 +554,7 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
   /**
    * Like {@link Group.feed}, but puts 1 to 1,024 commands into one log entry.
    *
-   * @throws The errors of {@link Group.executeMany}, except `REJECTED`.
+   * @throws The errors of {@link Group.executeMany}, except `REJECTED` and `HANDLER_FAILED`.
    */
   feedMany(
     commands: readonly BatchCommand<Machine>[],

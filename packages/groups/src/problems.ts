@@ -97,6 +97,17 @@ export const StateUnsupported = defineProblem<{ group: string; machine: string }
   },
 );
 
+/** The handler of `command` has recently thrown something other than a `Rejection`, or has returned a promise. */
+export const CommandFailed = defineProblem<{ group: string; machine: string; command: string }>(
+  "group.command-failed",
+  {
+    severity: "warning",
+    title: ({ machine, command }) => `The command ${command} of ${machine} has failed`,
+    remedy:
+      "check the state, and fix the handler or let it throw a `Rejection`; the fix needs a new `version` if the handler had already changed the state, or if the command then succeeds",
+  },
+);
+
 /** The group could not switch to a new version of its machine. */
 export const MigrationFailed = defineProblem<{ group: string; machine: string }>(
   "group.migration-failed",

@@ -19,7 +19,7 @@ describe("proposals", () => {
         const outcomes = await Promise.allSettled(commands.map((one) => member.propose(one)));
         expect(outcomes).toMatchObject([
           { value: 2 },
-          { reason: { code: "REJECTED" } },
+          { reason: { code: "HANDLER_FAILED" } },
           { value: 0 },
         ]);
         expect(status.value.committed).toBe(before + 1);

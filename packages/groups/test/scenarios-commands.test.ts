@@ -62,14 +62,14 @@ describe("executing", () => {
       }
     }));
 
-  it("reports the command that the machine rejected; the others of the batch are applied", () =>
+  it("reports the command that has failed; the others of the batch are applied", () =>
     inCluster(async (cluster) => {
       const { members } = await cluster.group(2);
       const [one, two] = members;
       if (!one || !two) throw new Error("too few nodes");
       await expect(one.execute("fail", "x")).rejects.toMatchObject({
-        code: "REJECTED",
-        data: { reason: "the machine threw" },
+        code: "HANDLER_FAILED",
+        message: expect.stringContaining("the state may have changed"),
       });
       await expect(
         two.executeMany([
@@ -78,11 +78,11 @@ describe("executing", () => {
           ["add", 1],
         ]),
       ).rejects.toMatchObject({
-        code: "REJECTED",
+        code: "HANDLER_FAILED",
         data: {
           outcomes: [
             { kind: "result", result: 1 },
-            { kind: "rejected", reason: "the machine threw" },
+            { kind: "failed", reason: "the machine threw" },
             { kind: "result", result: 2 },
           ],
         },

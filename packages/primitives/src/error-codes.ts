@@ -60,8 +60,9 @@ export type ErrorCode =
    */
   | "EVENTS_MISSED"
   /**
-   * The code that handled the request threw an error: the handler of a function, the `query` of a
+   * The code that handled the request threw an error: the handler of a function, a command or a query of a
    * state machine, or a diagnostics action. Read `cause`, or the log of the node that ran it.
+   * A command may have changed the state.
    * A function also fails with it if its answer is too large or invalid: see `data.reason`.
    */
   | "HANDLER_FAILED"

@@ -4,6 +4,7 @@
  * @module
  */
 export type { Conditions } from "./conditions.ts";
+export { DeliberateError } from "./deliberate-error.ts";
 export { Dice } from "./dice.ts";
 export { type FaultName, faultNames } from "./faults/index.ts";
 export type { CrashMode, DataGroup, Machine, MachineOptions } from "./machine.ts";

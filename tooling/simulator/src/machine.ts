@@ -17,6 +17,7 @@ import type { ServedSpace } from "@mosaik/store";
 import type { DataNodeWiring } from "@mosaik/store/internal";
 import type { ServiceFactories } from "@mosaik/transport";
 import type { Node, NodeOptions } from "mosaik";
+import { DeliberateError } from "./deliberate-error.ts";
 import type { Dice } from "./dice.ts";
 import { Process, type StartProgram } from "./process.ts";
 import { simulatedServices, unsigned } from "./services.ts";
@@ -347,7 +348,8 @@ export class Machine {
     const note = (message: string, facts?: LogFacts): void => {
       const line = `${this.name} logs: ${message} ${JSON.stringify(facts ?? {}, showFact)}`;
       // These are the words with which mosaik reports a bug of its own.
-      if (/please report|machine threw/.test(message)) this.#sim.violation(line);
+      const isBug = /please report|machine threw/.test(message);
+      if (isBug && !(facts?.["error"] instanceof DeliberateError)) this.#sim.violation(line);
       else this.#sim.trace(line);
       this.process?.logged(message, facts);
     };

@@ -4,7 +4,8 @@ import { submitBytesMax } from "../config.ts";
 import type { RawDefinition } from "../machine/machine-definition.ts";
 import { decodeCommandFrame } from "../peers/frames.ts";
 import type { RaftEntry } from "../raft/log.ts";
-import { type Applied, type Outcome, Replica } from "../replica/replica.ts";
+import type { Outcome } from "../replica/outcome.ts";
+import { type Applied, Replica } from "../replica/replica.ts";
 
 /** A command frame of the former log, with its results there. */
 interface Carried {

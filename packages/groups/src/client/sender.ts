@@ -1,7 +1,8 @@
 import { type Clock, MosaikError, type PeerId, type Random } from "@mosaik/primitives";
 import { commandsBytesMax, commandsMax } from "../config.ts";
 import type { Refusal } from "../raft/node.ts";
-import type { Applied, Outcome } from "../replica/replica.ts";
+import type { Outcome } from "../replica/outcome.ts";
+import type { Applied } from "../replica/replica.ts";
 
 /** What the replicated state remembers of a frame. */
 export type AppliedLookup<Result> = Applied<Result> | "forgotten" | "unseen";
@@ -91,16 +92,38 @@ export function tooManyPending(method: string): MosaikError {
   return new MosaikError("OVERLOADED", message);
 }
 
+type WithoutResult = Exclude<Outcome<unknown>, { kind: "result" }>;
+
 /** The error of a command without a result. `outcomes` are those of its whole batch. */
 export function commandFailed(
-  outcome: Exclude<Outcome<unknown>, { kind: "result" }>,
-  outcomes?: readonly unknown[],
+  outcome: WithoutResult,
+  outcomes?: readonly Outcome<unknown>[],
 ): MosaikError {
-  if (outcome.kind === "lost-result") {
-    const message =
-      "the command was applied, but its result cannot be encoded, so do not repeat it: the log of the node says what `apply` must not return";
-    return new MosaikError("HANDLER_FAILED", message, { data: { ...(outcomes && { outcomes }) } });
+  const batch = outcomes && { outcomes };
+  switch (outcome.kind) {
+    case "failed": {
+      const message = `a command has failed, and the state may have changed: ${outcome.reason}. Find the error in the log of a member. To refuse a command, throw a \`Rejection\``;
+      return new MosaikError("HANDLER_FAILED", message, { data: { ...batch } });
+    }
+    case "lost-result": {
+      const message =
+        "the command was applied, but its result cannot be encoded, so do not repeat it: the log of the node says what `apply` must not return";
+      return new MosaikError("HANDLER_FAILED", message, { data: { ...batch } });
+    }
+    case "rejected": {
+      const data = { reason: outcome.reason, ...batch };
+      return new MosaikError("REJECTED", `the command was rejected: ${data.reason}`, { data });
+    }
   }
-  const data = { reason: outcome.reason, ...(outcomes && { outcomes }) };
-  return new MosaikError("REJECTED", `the command was rejected: ${data.reason}`, { data });
+}
+
+/** The error of a batch whose first command without a result is `first`. A refusal must not hide a later failure. */
+export function batchFailed(
+  first: WithoutResult,
+  outcomes: readonly Outcome<unknown>[],
+): MosaikError {
+  const worst =
+    outcomes.find((outcome) => outcome.kind === "failed") ??
+    outcomes.find((outcome) => outcome.kind === "lost-result");
+  return commandFailed(worst ?? first, outcomes);
 }

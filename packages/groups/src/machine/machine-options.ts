@@ -17,7 +17,8 @@ interface CommonMachineOptions<Commands, Apply, Queries, Previous> {
   /**
    * The handlers of commands, by name: `(state, input, context) => result`. A handler changes the state in place,
    * synchronously, and the caller gets a copy of its result. To refuse a command, throw {@link Rejection} before you
-   * change anything, because throwing undoes nothing.
+   * change anything, because throwing undoes nothing. Any other throw, or a returned promise, gives `HANDLER_FAILED`,
+   * and the members report `group.command-failed` for five minutes.
    *
    * Handlers must be **deterministic**: their changes and results may depend only on their arguments. Do not use the
    * clock, random numbers, I/O, or an iteration order that differs between computers.
@@ -44,8 +45,9 @@ interface CommonMachineOptions<Commands, Apply, Queries, Previous> {
    * group begins with the latest version that its members know.
    *
    * Any version may be in force, so the type of a result is the union over all versions that have its name. An input
-   * must also suit each earlier handler of that name that has no schema, which includes all queries. If you reuse
-   * `apply`, reuse `commands` too.
+   * must also suit each earlier handler of that name that has no schema, which includes all queries. It does not compile
+   * if such a handler lacks the input or one of its fields: use a new name, or let the earlier query take it too. Only
+   * the compiler checks this, and it cannot see the keys of an index signature. If you reuse `apply`, reuse `commands` too.
    */
   readonly previous?: Previous;
   /** Encodes the inputs of commands for the log. It cannot change later. Default: superjson. */

@@ -1,3 +1,5 @@
+import { checkType } from "@mosaik/primitives/internal";
+
 /** Where a command is in the log. It is the same on every member. */
 export interface ApplyContext {
   /**
@@ -71,18 +73,17 @@ export interface CustomState {
   fingerprint?(): Uint8Array;
 }
 
-/** The error for an `apply` that returns a promise. */
-export function asynchronousApply(machine: string): TypeError {
-  return new TypeError(
-    `\`apply\` of the machine "${machine}" must be synchronous, so that all members change their states in the same order: await what it needs before you call execute(), and put that into the command`,
-  );
+/** The message for an `apply` that returns a promise. Snapshots store it as the mark of a failure, so it must not change. */
+export function asynchronousApply(machine: string): string {
+  return `\`apply\` of the machine "${machine}" must be synchronous, so that all members change their states in the same order: await what it needs before you call execute(), and put that into the command`;
 }
 
 const rejectionBrand = /* @__PURE__ */ Symbol.for("mosaik.rejection");
 
 /**
- * Throw this error from `apply` to refuse a command. The command is rejected on every member, and
- * `execute` fails with `REJECTED` and the reason in `data.reason`.
+ * Throw this error from `apply` to refuse a command, before you change the state. The command is rejected on every
+ * member, and `execute` fails with `REJECTED` and the reason in `data.reason`. Any other error counts as a bug, and
+ * gives `HANDLER_FAILED`.
  *
  * @example
  * ```ts
@@ -98,6 +99,7 @@ export class Rejection extends Error {
   readonly reason: string;
 
   constructor(reason: string) {
+    checkType("the reason of a Rejection", "a string", reason, typeof reason === "string");
     super(reason);
     this.reason = reason.slice(0, 1_024);
     Object.defineProperty(this, rejectionBrand, { value: true });

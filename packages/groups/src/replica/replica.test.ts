@@ -20,6 +20,8 @@ const { "~raw": Register } = defineRawMachine("register", {
     return {
       apply: (value: number | string, { position }) => {
         if (value === "refuse") throw new Rejection("no");
+        if (value === "mimic") throw new Rejection("the machine threw");
+        if (value === "promise") return Promise.resolve() as unknown as { at: number };
         if (value === "throw") throw new TypeError(`${position}`);
         if (value === "revoked") {
           const { proxy, revoke } = Proxy.revocable({}, {});
@@ -76,20 +78,46 @@ describe("a replica", () => {
     });
   });
 
-  it("rejects commands that the machine rejects or fails on, and continues", () => {
+  it("tells the commands that the machine rejects from those that it fails on, and continues", () => {
     const one = replica();
     const outcomes = one.apply(entry(1, 1, "refuse", "throw", "function", 7))?.outcomes;
     expect(outcomes).toEqual([
       { kind: "rejected", reason: "no" },
-      { kind: "rejected", reason: "the machine threw" },
+      { kind: "failed", reason: "the machine threw" },
       { kind: "lost-result" },
       { kind: "result", result: { at: 1 } },
     ]);
   });
 
-  it("rejects a command on which the machine throws a value that cannot be inspected", () => {
+  it("fails a command on which the machine throws a value that cannot be inspected", () => {
     const { outcomes } = new Replica(Register, () => {}).apply(entry(1, 1, "revoked")) ?? {};
-    expect(outcomes).toEqual([{ kind: "rejected", reason: "the machine threw" }]);
+    expect(outcomes).toEqual([{ kind: "failed", reason: "the machine threw" }]);
+  });
+
+  it("tells a failure from a refusal when it answers a repeated command from a snapshot", () => {
+    const [one, other] = [replica(), replica()];
+    const { outcomes = [] } = one.apply(entry(1, 1, "refuse", "throw", "promise", "mimic")) ?? {};
+    expect(outcomes.map(({ kind }) => kind)).toEqual(["rejected", "failed", "failed", "rejected"]);
+    const sink = other.startRestore(1);
+    for (const chunk of chunksOf(one.snapshot()))
+      expect([...sink.take(chunk)]).not.toContain(false);
+    expect(sink.finish()).toBe(true);
+    expect(other.apply(entry(2, 1, "refuse", "throw", "promise", "mimic"))?.verdict).toBe(
+      "duplicate",
+    );
+    expect(other.findApplied("12345678", 1)).toMatchObject({ outcomes });
+  });
+
+  it("hashes a failure as a rejection, and stores it with the words that every release uses", () => {
+    const [failing, refusing] = [replica(), replica()];
+    failing.apply(entry(1, 1, "throw", "promise"));
+    refusing.apply(entry(1, 1, "refuse", "refuse"));
+    expect(failing.results).toEqual(refusing.results);
+    const stored = new TextDecoder().decode(chunksOf(failing.snapshot())[0]);
+    expect(stored).toContain("the machine threw");
+    expect(stored).toContain(
+      '`apply` of the machine "register" must be synchronous, so that all members change their states in the same order: await what it needs before you call execute(), and put that into the command',
+    );
   });
 
   it("skips entries that are not commands, and invalid commands", () => {

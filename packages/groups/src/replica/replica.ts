@@ -9,7 +9,7 @@ import {
   isPromise,
 } from "@mosaik/primitives/internal";
 import { fingerprintInterval } from "../config.ts";
-import type { RawDefinition } from "../machine/machine-definition.ts";
+import type { MachineVersion, RawDefinition } from "../machine/machine-definition.ts";
 import {
   checkFirstChunk,
   copyChunk,
@@ -33,16 +33,15 @@ import type {
   MachineFolder,
   OpenState,
 } from "./machine-folder.ts";
+import {
+  type Outcome,
+  outcomeOfRejection,
+  outcomeOfStoredReason,
+  thrownReason,
+} from "./outcome.ts";
 import { hashResult, isHashedByValue } from "./result-hash.ts";
 import { Sessions, type Verdict, withoutLargeOutcomes } from "./sessions.ts";
 import { StateScans } from "./state-scans.ts";
-
-/** The result of a command: the same on every member. */
-export type Outcome<Result> =
-  | { readonly kind: "result"; readonly result: Result }
-  | { readonly kind: "rejected"; readonly reason: string }
-  /** The command was applied, but the codec cannot carry its result. */
-  | { readonly kind: "lost-result" };
 
 /** The first byte of an encoded outcome. */
 const outcomeKinds = { result: 0, rejected: 1, nothing: 2, lostResult: 3 } as const;
@@ -69,8 +68,12 @@ interface MachineInFiles {
 /** Called before each command of an entry is applied, with its number from 0. */
 type BeforeCommand = (command: number) => void;
 
-/** Called when a command threw something other than a {@link Rejection}. */
-export type OnThrow = (error: unknown, position: number) => void;
+/**
+ * Called when the machine threw something other than a {@link Rejection}.
+ *
+ * @param command - The name of the command, if its handler has failed.
+ */
+export type OnThrow = (error: unknown, position: number, command?: string) => void;
 
 /**
  * A member's copy of the replicated state: the user's machine, and the sessions that keep retries
@@ -78,7 +81,7 @@ export type OnThrow = (error: unknown, position: number) => void;
  *
  * 1. Entries are applied in order, each once; the same entries give the same state, outcomes and
  * hash.
- * 2. Never throws for a command: one that cannot be decoded or throws is rejected, on every member alike.
+ * 2. Never throws for a command: one that cannot be decoded is rejected, and one that throws has failed, on every member alike.
  * 3. Throws once the files of a persistent machine have failed. That happens at one member only, so it
  * must never decide the outcome of a command.
  * 4. Results and answers are copies, so that neither a caller nor a later command can change the other's objects.
@@ -110,9 +113,9 @@ export class Replica<Command, Result, Query, Answer> {
   ) {
     this.#definition = definition;
     this.#files = stored?.folder.latch;
-    this.#onThrow = (error, position) => {
+    this.#onThrow = (error, position, command) => {
       this.#files?.check(error);
-      onThrow(error, position);
+      onThrow(error, position, command);
     };
     this.#startsOver = startsOver;
     this.#machine = stored?.current.machine ?? detached(() => definition.create());
@@ -205,7 +208,7 @@ export class Replica<Command, Result, Query, Answer> {
     }
   }
 
-  /** The hash of all results so far. It says which commands were rejected, but not why. */
+  /** The hash of all results so far. It says which commands were rejected or have failed, but not why. */
   get results(): HashRecord {
     return { position: this.#position, hash: this.#hash.value };
   }
@@ -349,7 +352,8 @@ export class Replica<Command, Result, Query, Answer> {
     const versioned = decodeVersionedCommand(bytes);
     if (versions?.beginWith(versioned?.startVersion) && versions.isShown) versions.begins(false);
     // A machine in files has only one version.
-    const version = (versions?.rules ?? this.#definition.versions[0])?.version ?? 0;
+    const rules = versions?.rules ?? this.#definition.versions[0];
+    const version = rules?.version ?? 0;
     const own = versioned ? versioned.encodings.get(version) : bytes;
     if (own === undefined) return notValidFor(version);
     // The schema was checked where the command was executed. Checking again could make members
@@ -364,20 +368,21 @@ export class Replica<Command, Result, Query, Answer> {
       const result = detached(() => this.#machine.apply(decoded.value, context));
       if (!isPromise(result)) return { kind: "result", result };
       result.then(undefined, () => {}); // an unhandled rejection would end the process of every member
-      const refusal = asynchronousApply(this.#definition.name);
-      this.#onThrow(refusal, position);
-      return rejected(refusal.message);
+      const reason = asynchronousApply(this.#definition.name);
+      this.#onThrow(new TypeError(reason), position, nameOf(decoded.value, rules));
+      return { kind: "failed", reason };
     } catch (thrown) {
       const error = inspectable(thrown);
-      if (error instanceof Rejection) return rejected(error.reason);
+      if (error instanceof Rejection)
+        return outcomeOfRejection(this.#definition.name, error.reason);
       if (error instanceof UnknownVersion) throw error; // the member stops: the others have other rules
-      this.#onThrow(error, position);
-      return rejected("the machine threw");
+      this.#onThrow(error, position, nameOf(decoded.value, rules));
+      return { kind: "failed", reason: thrownReason };
     }
   }
 
   #encoded(outcome: Outcome<Result>): { outcome: Outcome<Result>; kind: number; body: Uint8Array } {
-    if (outcome.kind === "rejected") {
+    if (outcome.kind === "rejected" || outcome.kind === "failed") {
       const body = new ByteWriter().text(outcome.reason).finish();
       return { outcome, kind: outcomeKinds.rejected, body };
     }
@@ -396,7 +401,8 @@ export class Replica<Command, Result, Query, Answer> {
   #decodeOutcome(bytes: Uint8Array): Outcome<Result> {
     const outcome = decodeTotal<Outcome<Result>>(bytes, (reader) => {
       const kind = reader.u8();
-      if (kind === outcomeKinds.rejected) return rejected(reader.text(0xffff));
+      if (kind === outcomeKinds.rejected)
+        return outcomeOfStoredReason(this.#definition.name, reader.text(0xffff));
       if (kind === outcomeKinds.lostResult) return { kind: "lost-result" };
       if (kind === outcomeKinds.nothing) return { kind: "result", result: undefined as Result }; // it was undefined
       return this.#decodeResult(reader.raw(reader.left));
@@ -409,6 +415,11 @@ export class Replica<Command, Result, Query, Answer> {
     if (decoded.ok) return { kind: "result", result: decoded.value };
     return { kind: "lost-result" };
   }
+}
+
+/** A switch of versions has no name, and neither have the commands of the key space. */
+function nameOf(command: unknown, rules: MachineVersion | undefined): string | undefined {
+  return rules?.names.command.find((name) => name === Object(command).name);
 }
 
 function notValidFor(version: number): Outcome<never> {

@@ -94,14 +94,14 @@ it("an async apply is refused before it has run", () => {
   expect(() => defineCustomMachine("late", { ...rules, create })).toThrow(/synchronous/);
 });
 
-it("a command is rejected if an ordinary function returns a promise for it", () =>
+it("a command fails if an ordinary function returns a promise for it", () =>
   withHosts(async ({ host }) => {
     const Late = defineMachine("late", {
       initial: () => ({}),
       apply: { go: () => Promise.reject(new Error("nobody handles this")) },
     });
     await expect((await host.start(Late)).execute("go")).rejects.toMatchObject({
-      code: "REJECTED",
+      code: "HANDLER_FAILED",
       message: expect.stringContaining("synchronous"),
     });
   }));

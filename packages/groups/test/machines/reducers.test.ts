@@ -1,6 +1,6 @@
 import { expectTypeOf, it } from "vitest";
 import { z } from "zod";
-import { type CommandOutput, defineMachine } from "../../src/index.ts";
+import { type CommandOutput, defineMachine, Rejection } from "../../src/index.ts";
 
 const initial = () => ({ total: 0, note: null as string | null });
 
@@ -43,7 +43,7 @@ it("the types accept every result, even the state itself or an object with its f
       preview: (state) => ({ next: { ...state, total: 0 } }),
       parse: (_, text: string) => JSON.parse(text),
       refuse: (): never => {
-        throw new Error("closed");
+        throw new Rejection("closed");
       },
     },
   });

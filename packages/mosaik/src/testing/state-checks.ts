@@ -1,5 +1,5 @@
 import { inspect } from "node:util";
-import type { ApplyContext } from "@mosaik/groups";
+import { type ApplyContext, Rejection } from "@mosaik/groups";
 import {
   copyPlain,
   findDifference,
@@ -10,7 +10,13 @@ import {
   VersionCommand,
   VersionedMachine,
 } from "@mosaik/groups/internal";
-import { hasSameContent, isPlainObject, isPromise, isSameValue } from "@mosaik/primitives/internal";
+import {
+  hasSameContent,
+  inspectable,
+  isPlainObject,
+  isPromise,
+  isSameValue,
+} from "@mosaik/primitives/internal";
 import { stateChecking } from "./config.ts";
 import { tellAuthor } from "./real-work.ts";
 
@@ -73,27 +79,34 @@ class CheckedMachine extends VersionedMachine<unknown, unknown, unknown, unknown
       this.#host.unchecked.add(this);
       return super.apply(command, context);
     }
-    let isRejected = true;
+    let ending: "answered" | "rejected" | "failed in" = "failed in";
     try {
       const result = super.apply(command, context);
-      isRejected = !this.#canEncode(result);
-      if (!isRejected && looksLikeNextState(result, state) && isSameValue(before, state)) {
+      if (this.#canEncode(result)) ending = "answered";
+      if (
+        ending === "answered" &&
+        looksLikeNextState(result, state) &&
+        isSameValue(before, state)
+      ) {
         this.#fail(
           `has changed nothing in the command ${showCall(command)}, but has returned ${show(result)}, which looks like the next state. A result is not stored, so change the state in place. If it is only an answer, give it other fields than the state has`,
         );
       }
       return result;
+    } catch (error) {
+      if (inspectable(error) instanceof Rejection) ending = "rejected";
+      throw error;
     } finally {
       const path = this.#read(
         () => `the command ${showCall(command)}`,
         () => {
           this.#commands.charge(state);
-          return isRejected ? findDifference(before, state) : undefined;
+          return ending === "answered" ? undefined : findDifference(before, state);
         },
       );
       if (path !== undefined) {
         this.#fail(
-          `has rejected the command ${showCall(command)} after changing ${path}. The change is not undone, so throw before you change anything, and return a result that can be encoded`,
+          `has ${ending} the command ${showCall(command)} after changing ${path}. The change is not undone, so throw before you change anything, and return a result that can be encoded`,
         );
       }
     }

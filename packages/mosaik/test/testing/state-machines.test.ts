@@ -212,8 +212,16 @@ describe("the checks of a plain state", () => {
 
   test.each([
     ["execute", "class", `command add('class'): state.items.get("class") is an instance of Money`],
-    ["execute", "reject", `command add('reject') after changing state.items.get("reject")`],
-    ["execute", "throw", `command add('throw') after changing state.items.get("throw")`],
+    [
+      "execute",
+      "reject",
+      `rejected the command add('reject') after changing state.items.get("reject")`,
+    ],
+    [
+      "execute",
+      "throw",
+      `failed in the command add('throw') after changing state.items.get("throw")`,
+    ],
     ["execute", "function", `command add('function') after changing state.items.get("function")`],
     ["query", "sort", `"shop" has changed state.prices[0] in the query sort()`],
   ] as const)("fail a test that catches the errors of %s(%j)", async (method, given, message) => {

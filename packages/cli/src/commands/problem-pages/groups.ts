@@ -91,6 +91,11 @@ export const groupPages: ProblemPages = {
       "Nothing is lost, but the log grows. Let `apply` store plain data at the path that the evidence names. Convert what is already there in `migrate`.",
     ],
   },
+  "group.command-failed": {
+    text: [
+      "In the last five minutes, its handler has thrown something other than a `Rejection`, or returned a promise. **Its changes until then remain.** The member's log has the error. The fix needs a new `version` if the handler had already changed the state, or if the command then succeeds.",
+    ],
+  },
   "group.migration-failed": {
     text: [
       "The old rules still apply. Close each member gracefully and start the old release, and only then release a corrected `migrate`.",

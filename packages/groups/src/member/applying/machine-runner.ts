@@ -13,6 +13,7 @@ import type { SnapshotProgress } from "../../snapshots/snapshot-transfer.ts";
 import type { MemberInit } from "../member-init.ts";
 import type { GroupStatusSource } from "../monitoring/status.ts";
 import { Startup } from "../startup.ts";
+import { CommandFailures } from "./command-failures.ts";
 import { MachineChecks } from "./machine-checks.ts";
 
 /** The events of a state machine that concern the rest of its member. */
@@ -52,6 +53,7 @@ export class MachineRunner<Command, Result, Query, Answer> {
   /** Present if the machine keeps its state in files. */
   readonly checkpoints: Checkpoints | undefined;
   readonly checks: MachineChecks;
+  readonly failures: CommandFailures;
   /** Present if the log outlives the process, so that the application's next release may replay it with other rules. */
   readonly replay: ReplayCheck | undefined;
   readonly outlines: UsedOutlines;
@@ -75,9 +77,14 @@ export class MachineRunner<Command, Result, Query, Answer> {
     }
     this.startup = new Startup(this.#startupPosition);
     this.outlines = new UsedOutlines(definition, storage.stored?.hard.outlines);
+    const facts = { group: identity.id, machine: definition.name };
+    this.failures = new CommandFailures(context, facts);
     this.replica = new Replica(
       definition,
-      (error, position) => log.warn("the machine threw", { position, error }),
+      (error, position, command) => {
+        log.warn("the machine threw", { position, ...(command && { command }), error });
+        if (command !== undefined) this.failures.failed(command);
+      },
       init.predecessor !== undefined,
       stored,
     );
@@ -85,7 +92,7 @@ export class MachineRunner<Command, Result, Query, Answer> {
     this.#queue = this.#createQueue();
     this.checks = new MachineChecks({
       context,
-      facts: { group: identity.id, machine: definition.name },
+      facts,
       peers: init.peers,
       replica: this.replica,
       queue: this.#queue,
@@ -160,6 +167,7 @@ export class MachineRunner<Command, Result, Query, Answer> {
   stop(): void {
     this.startup.end();
     this.checks[Symbol.dispose]();
+    this.failures[Symbol.dispose]();
     this.#queue.close();
     this.checkpoints?.stop();
   }

@@ -21,7 +21,7 @@ import {
 } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import type { ClientSession, PendingCommand } from "../../client/client-sessions.ts";
-import { commandFailed, tooManyPending } from "../../client/sender.ts";
+import { batchFailed, commandFailed, tooManyPending } from "../../client/sender.ts";
 import { batchCommandsMax, commandsMax } from "../../config.ts";
 import type {
   Group,
@@ -41,7 +41,7 @@ import type { GroupSettings } from "../../raft/limits.ts";
 import { type MemberId, peerOf } from "../../raft/membership.ts";
 import type { Placement } from "../../raft/node.ts";
 import type { ReadWitnesses, Testimony } from "../../raft/witness.ts";
-import type { Outcome } from "../../replica/replica.ts";
+import type { Outcome } from "../../replica/outcome.ts";
 import { MachineUpgrade } from "../applying/machine-upgrade.ts";
 import type { GroupNode } from "../group-node.ts";
 import type { JoinedGroup } from "../joined-group.ts";
@@ -155,7 +155,7 @@ export class GroupHandle implements UntypedGroup {
     const outcomes = await this.#send("executeMany()", commands, options, awaitOutcomes<unknown>);
     return outcomes.map((outcome) => {
       if (outcome.kind === "result") return outcome.result;
-      throw commandFailed(outcome, outcomes);
+      throw batchFailed(outcome, outcomes);
     });
   }
 

@@ -5,7 +5,7 @@ import { expect, it } from "vitest";
 import { machines } from "./workload.ts";
 
 it.each([
-  [2, ["fieldsRefusedByFolders", "freshReaders", "failedRuns", "slowRuns"]],
+  [2, ["fieldsRefusedByFolders", "freshReaders", "failedRuns", "slowRuns", "failedCommands"]],
   [9, ["refusals", "halts"]],
   [8, ["failingLeaders"]],
   [6, ["failingLeaders", "reluctantLeaders"]],

@@ -1,8 +1,9 @@
 import type { Machine, Process, Simulation } from "@mosaik/simulator";
-import type { Books, Paid, Payment } from "./releases.ts";
+import { type Books, meetsBug, type Paid, type Payment } from "./releases.ts";
 
 interface PaymentRecord {
   readonly sent: string;
+  readonly meetsBug: boolean;
   /** Everything that `apply` has returned for it, in any process. */
   readonly results: Set<string>;
   acknowledged?: { readonly result: string; readonly receipt: string };
@@ -23,6 +24,8 @@ const showPaid = (paid: Paid | undefined): string =>
  *    workload checks that books which still differ are reported.
  * 4. Nothing is refused, halted or reported unless some payment has had two results.
  * 5. A command that was refused during a rollout is never applied.
+ * 6. A caller gets `HANDLER_FAILED` if its handler has thrown after changing the state, and `REJECTED` only if it has not.
+ * 7. A process reports a failing command only if it has run it.
  */
 export class BankModel {
   /** Whether the operator has done something after which a payment may be applied with two sets of rules. */
@@ -31,6 +34,7 @@ export class BankModel {
   readonly #payments = new Map<string, PaymentRecord>();
   readonly #joined = new Set<Process>();
   readonly #rewrites = new Map<Process, string>();
+  readonly #haveMetBug = new Set<Process>();
   readonly #refused = new Set<string>();
   #hasDiffered = false;
 
@@ -43,13 +47,18 @@ export class BankModel {
   }
 
   sent(payment: Payment): void {
-    this.#payments.set(payment.id, { sent: show(payment), results: new Set() });
+    this.#payments.set(payment.id, {
+      sent: show(payment),
+      meetsBug: meetsBug(payment),
+      results: new Set(),
+    });
   }
 
   applied(process: Process, payment: Payment, paid: Paid | undefined): void {
     const record = this.#payments.get(payment.id);
     if (record?.sent !== show(payment))
       return this.#sim.violation(`nobody has sent ${show(payment)}`);
+    if (record.meetsBug) this.#haveMetBug.add(process);
     const { results, keeper, acknowledged } = record;
     if (results.add(showPaid(paid)).size === 1) return;
     this.#hasDiffered = true;
@@ -64,6 +73,18 @@ export class BankModel {
       return this.#sim.violation(`a caller got ${showPaid(paid)}, which apply never returned`);
     record.acknowledged = { result: showPaid(paid), receipt: show(paid?.receipt) };
     this.#sim.count(paid ? "payments" : "rejections");
+  }
+
+  /** Checks the code with which a payment has failed. */
+  failed(id: string, code: string): void {
+    const expected = this.#payments.get(id)?.meetsBug ? "HANDLER_FAILED" : "REJECTED";
+    if (code !== expected) this.#sim.violation(`a caller got ${code} instead of ${expected}`);
+    if (code === "HANDLER_FAILED") this.#sim.count("failedCommands");
+  }
+
+  reportsFailure(process: Process): void {
+    if (!this.#haveMetBug.has(process))
+      this.#sim.violation(`${process.machine.name} reports a failure that it has not seen`);
   }
 
   refused(id: string): void {
@@ -94,8 +115,11 @@ export class BankModel {
   }
 
   /** Checks books that were read after the last acknowledgement. */
-  audit({ receipts }: Books): void {
-    for (const [id, { acknowledged, results }] of this.#payments) {
+  audit({ receipts, halfDone }: Books): void {
+    for (const [id, { acknowledged, results, meetsBug }] of this.#payments) {
+      const times = halfDone.filter((other) => other === id).length;
+      if (acknowledged && times !== Number(meetsBug))
+        this.#sim.violation(`the payment ${id} was half done ${times} times`);
       const found = show(receipts.get(id));
       if (acknowledged === undefined || acknowledged.receipt === found) continue;
       if (results.size > 1) this.#sim.count("disputedReceipts");

@@ -32,6 +32,19 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     seed: 2,
   },
   {
+    name: "refused-failure",
+    bug: "a handler that throws after changing the state counts as a refusal",
+    patches: [
+      {
+        from: 'return { kind: "failed", reason: thrownReason };',
+        to: "return rejected(thrownReason);",
+      },
+    ],
+    violation: /REJECTED instead of HANDLER_FAILED/,
+    needs: ({ deploys }) => deploys === "correct",
+    seed: 2,
+  },
+  {
     name: "unchosen-storage",
     bug: "a node without a storage joins as a member in memory",
     patches: [

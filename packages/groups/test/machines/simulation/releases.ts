@@ -5,6 +5,7 @@ import {
   type MachineDefinition,
   Rejection,
 } from "@mosaik/groups";
+import { DeliberateError } from "@mosaik/simulator";
 
 /**
  * The successors of `first`, of which only the first two are correct:
@@ -34,6 +35,8 @@ export interface Books {
   /** A second path to the account, which must lead to the same object after a restore. */
   accounts: Set<{ balance: number }>;
   receipts: Map<string, Receipt>;
+  /** The ids of the payments that have met the bug. */
+  halfDone: string[];
 }
 
 /** The parts of the state that a payment returns. The next payment changes the account. */
@@ -43,7 +46,7 @@ export interface Paid {
   firstTerms: typeof terms | undefined;
 }
 
-/** A small answer, which every payment changes unless it is rejected. */
+/** A small answer, which every payment changes unless it throws. */
 export interface Summary {
   payments: number;
   balance: number;
@@ -67,10 +70,15 @@ export type NewBank = Group<
   >
 >;
 
+/** True for the payments on which every release throws by accident, after it has changed the books. */
+export function meetsBug({ amounts }: Payment): boolean {
+  return amounts.some((amount) => amount > 45);
+}
+
 /** A constant in the state and in the results. A restored member has a copy of it beside the original. */
 const terms = { currency: "EUR" };
 
-/** Defines the bank of a release. It tells `witness` what each payment has returned, or `undefined` for a rejection. */
+/** Defines the bank of a release. It tells `witness` what each payment has returned, or `undefined` if it has thrown. */
 export function defineBank(
   release: Release,
   witness: (payment: Payment, paid: Paid | undefined, term: number) => void,
@@ -79,11 +87,17 @@ export function defineBank(
     initial: (): Books => {
       const added = release === "extended" && { tips: 0 };
       const account = { balance: 0, ...added };
-      return { version: 1, account, accounts: new Set([account]), receipts: new Map() };
+      return {
+        version: 1,
+        account,
+        accounts: new Set([account]),
+        receipts: new Map(),
+        halfDone: [],
+      };
     },
     apply: {
       pay: (
-        { account, accounts, receipts }: Books,
+        { account, accounts, receipts, halfDone }: Books,
         payment: Payment,
         { term }: ApplyContext,
       ): Paid => {
@@ -91,6 +105,11 @@ export function defineBank(
         if (account.balance + change < 0) {
           witness(payment, undefined, term);
           throw new Rejection(`the ${release} release allows no overdraft`);
+        }
+        if (meetsBug(payment)) {
+          halfDone.push(payment.id);
+          witness(payment, undefined, term);
+          throw new DeliberateError("the receipt cannot be printed");
         }
         for (const same of accounts) same.balance += change;
         const receipt = { payment, number: receipts.size, balance: account.balance, terms };

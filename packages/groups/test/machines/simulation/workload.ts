@@ -205,7 +205,9 @@ class Banks implements WorkloadRun {
       if (me && kind === "observer") this.#sim.violation(`${machine.name} has become a member`);
       if (me?.voting && kind === "spare") this.#sim.violation(`${machine.name} votes`);
     });
-    node.status.subscribe(() => {
+    node.status.subscribe(({ problems }) => {
+      if (process.isAlive && problems.some(({ name }) => name === "group.command-failed"))
+        this.#model.reportsFailure(process);
       if (!process.isAlive || !reportsDivergence(machine)) return;
       this.#sim.count("divergences");
       this.#model.alarmed(process, "the members disagree");
@@ -329,7 +331,9 @@ class Banks implements WorkloadRun {
         if (isKnown) this.#sim.violation(`"${name}" was refused although its version is in force`);
         this.#model.refused(id);
       }
-      if (!isMosaikError(error, "REJECTED")) return tolerate(error) ?? [];
+      const hasRun = isMosaikError(error, "REJECTED") || isMosaikError(error, "HANDLER_FAILED");
+      if (!hasRun) return tolerate(error) ?? [];
+      this.#model.failed(id, error.code);
     }
     if (!process.isAlive) return [];
     this.#model.acknowledged(id, paid);
