@@ -194,7 +194,8 @@ export interface JobSteps<in Name extends string = never> {
    *
    * A true answer is stored before the next step begins, and counts as a record of that name. From then on, only workers
    * that list the name continue the job. Until then, a worker without the name may begin a step of the job, and the answer
-   * is false after that. To keep a job from older workers from the start, ask at the top of the handler.
+   * is false after that, unless a handler runs the step without asking. To keep a job from older workers from the start,
+   * ask at the top of the handler.
    *
    * @example
    * ```ts

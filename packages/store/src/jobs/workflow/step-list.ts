@@ -128,7 +128,7 @@ export class StepList {
       waking.then(() => stepLog.decline(describeUnlisted(name))).catch(() => {});
       throw new Error(describeUnlisted(name));
     }
-    const isListed = [this.#ofJob, ...this.#narrower.values()].every((names) => names.has(name));
+    const isListed = this.#ofJob.has(name) && (this.#marks.has(name) || !this.#wasMissing(name));
     // A job that undoes its steps replays its handler only to find them.
     if (isListed && !stepLog.hasEnded && stepLog.ending === undefined) this.#mark(name);
     return isListed;
@@ -144,8 +144,17 @@ export class StepList {
       this.#takesNewNames = true;
       // A wait or a child has a record from its beginning.
       if (kind === "step") this.#mark(name);
+    } else if (this.#wasMissing(name)) {
+      // The handler has not asked. If a later release does, it must learn of this step, or it would run the old one too.
+      this.#mark(name);
     }
     if (this.#mustNarrow) this.#narrow();
+  }
+
+  /** Whether a worker that lacks a name has continued the job. */
+  #wasMissing(name: string): boolean {
+    for (const names of this.#narrower.values()) if (!names.has(name)) return true;
+    return false;
   }
 
   /** An entry of the job's list that the worker does not list. */

@@ -297,6 +297,25 @@ describe("run.has()", () => {
         expect(new Set(job.effects)).toEqual(new Set(["charge"]));
       }),
   );
+
+  it.each(["ended", "been interrupted"])(
+    "is true after an older worker, if a step that was renamed without it has %s since",
+    (how) =>
+      withJob(async (job) => {
+        const careless = release("wait check wait-2 pay wait-3");
+        await job.run(...careless);
+        await job.approve();
+        await job.run(...release("wait check wait-2 charge wait-3"));
+        await job.approve();
+        if (how === "ended") await job.run(...careless);
+        else await job.crash("pay", ...careless);
+        await job.approve();
+        const repaired: Handler = (run, step) =>
+          inOrder(`wait check wait-2 ${run.has("pay") ? "pay" : "charge"} wait-3`)(run, step);
+        expect(await job.run("wait check wait-2 charge pay wait-3", repaired)).toBe("completed");
+        expect(new Set(job.effects)).toEqual(new Set(["check", "pay"]));
+      }),
+  );
 });
 
 describe("a job without a list", () => {
