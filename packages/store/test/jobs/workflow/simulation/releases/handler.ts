@@ -79,6 +79,7 @@ export class Handler {
       afterEffect(this.#job, name);
       await sleep(process.clock, process.dice.between(1, 200));
     };
+    this.#note({ kind: "called", name });
     await this.#run.step(name, execute);
     this.#note({ kind: "finished", name, effect, place });
   }

@@ -7,6 +7,8 @@ import { isCareless, pairs, partsOf, type Release } from "./release.ts";
 export type Sighting =
   | { readonly kind: "started" }
   | { readonly kind: "asked"; readonly name: string; readonly answer: boolean }
+  /** The handler has called `run.step`, which asks for that step even if the run ends before it begins. */
+  | { readonly kind: "called"; readonly name: string }
   /** The function of a step was called, and has had its effect. */
   | {
       readonly kind: "began";
@@ -97,10 +99,12 @@ function* checkRepetitions({ entries }: JobJournal): Generator<string> {
   }
 }
 
-/** An answer on which a step has relied never changes. */
+/** An answer on which a step has relied never changes, unless a careless release calls that step without asking. */
 function* checkAnswers({ entries }: JobJournal): Generator<string> {
   const relied = new Map<string, boolean>();
   for (const entry of entries) {
+    if (entry.kind === "called" && isCareless(entry.release) && relied.get(entry.name) === false)
+      relied.delete(entry.name);
     if (entry.kind !== "began") continue;
     for (const [name, answer] of Object.entries(entry.answers)) {
       if (relied.get(name) === !answer) yield `has got both answers for "${name}"`;

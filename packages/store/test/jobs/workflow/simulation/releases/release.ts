@@ -84,14 +84,14 @@ export class History {
   readonly releases: Release[] = [];
   readonly #dice: Dice;
   /** The steps that no release has renamed or removed yet. */
-  readonly #untouched: StepPart[] = [];
+  readonly #untouched = new Set<StepPart>();
   #latest: Release;
 
   constructor(dice: Dice) {
     this.#dice = dice;
     const step = (name: string): StepPart => {
       const part = this.#step(name);
-      this.#untouched.push(part);
+      this.#untouched.add(part);
       return part;
     };
     const sleep = (name: string): Part => ({
@@ -161,8 +161,12 @@ export class History {
         ...added.map(([after, part]) => ({ place: after + (number + 1) / 100, parts: [part] })),
       ].sort((a, b) => a.place - b.place);
     const replace = (replacement: (step: StepPart) => Part[]): Stage[] => {
-      const at = this.#dice.between(0, this.#untouched.length - 1);
-      const [step] = this.#untouched.splice(at, 1);
+      // After a careless rename inside a branch, a job may need the release that began it, and no repair helps.
+      const isAlone = (step: StepPart) => stages.some(({ parts }) => parts.includes(step));
+      const step = this.#dice.pick(
+        [...this.#untouched].filter((one) => change !== "careless-rename" || isAlone(one)),
+      );
+      this.#untouched.delete(step);
       return rewrite(stages, (part) => (part === step ? replacement(step) : undefined));
     };
     switch (change) {
