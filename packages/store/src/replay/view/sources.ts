@@ -5,7 +5,7 @@ import type { ProducerStanding, ProducerSurvey } from "@mosaik/streams/internal"
 import { formerProducersMax, producerSwitch, producerWaitMs } from "./config.ts";
 
 /** Returns the name of the source of which a producer is a copy. */
-export type SourceOf = (peer: PeerEntry) => string;
+type SourceOf = (peer: PeerEntry) => string;
 
 /** A producer that is, or has been, in the survey. */
 interface Copy {
