@@ -53,7 +53,8 @@ export const stories: Readonly<Record<string, Story>> = {
   },
   hanging_step: {
     alarm: hangs("The queue hanging_step"),
-    play: (stage) => work(stage, (_, run) => run.step("charge", () => stage.fixed)),
+    play: (stage) =>
+      work(stage, (_, run) => run.step("charge", () => stage.fixed), { steps: ["charge"] }),
   },
   hanging_key: {
     alarm: hangs("The queue hanging_key"),
@@ -93,11 +94,15 @@ export const stories: Readonly<Record<string, Story>> = {
   failing_step: {
     alarm: fails("The queue failing_step"),
     async play(stage) {
-      const queue = await work(stage, async (_, run) => {
-        await run.step("reserve", () => {});
-        await run.step("charge", stage.callProvider);
-        await run.sleep("trial", day);
-      });
+      const queue = await work(
+        stage,
+        async (_, run) => {
+          await run.step("reserve", () => {});
+          await run.step("charge", stage.callProvider);
+          await run.sleep("trial", day);
+        },
+        { steps: ["reserve", "charge", "trial"] },
+      );
       await queue.add(2, { delayMs: 4 * minute });
     },
   },
@@ -131,7 +136,9 @@ export const stories: Readonly<Record<string, Story>> = {
   long_with_limit: { play: (stage) => work(stage, () => stage.fixed, { timeoutMs: day }) },
   long_step_with_limit: {
     play: (stage) =>
-      work(stage, (_, run) => run.step("render", () => stage.fixed, { timeoutMs: day })),
+      work(stage, (_, run) => run.step("render", () => stage.fixed, { timeoutMs: day }), {
+        steps: ["render"],
+      }),
   },
   long_beside_others: {
     play: (stage) =>
@@ -142,13 +149,17 @@ export const stories: Readonly<Record<string, Story>> = {
   },
   long_with_progress: {
     play: (stage) =>
-      work(stage, async (_, run) => {
-        for (let part = 0; part < 4; part++) {
-          await stage.sleep(3 * minute);
-          if (part % 2 === 0) run.progress(part);
-          else await run.step(`part ${part}`, () => {});
-        }
-      }),
+      work(
+        stage,
+        async (_, run) => {
+          for (let part = 0; part < 4; part++) {
+            await stage.sleep(3 * minute);
+            if (part % 2 === 0) run.progress(part);
+            else await run.step(`part ${part}`, () => {});
+          }
+        },
+        { steps: ["part *"] },
+      ),
   },
   paused: {
     async play(stage) {
@@ -166,14 +177,18 @@ export const stories: Readonly<Record<string, Story>> = {
   delayed: { play: (stage) => work(stage, () => {}, { delayMs: day }) },
   rate_limited: { play: (stage) => work(stage, () => {}, { rate: { jobs: 1, perMs: day } }) },
   behind_a_sleeper: {
-    play: (stage) => work(stage, (_, run) => run.sleep("trial", day), { key: "ann" }),
+    play: (stage) =>
+      work(stage, (_, run) => run.sleep("trial", day), { key: "ann", steps: ["trial"] }),
   },
   polling_step: {
     play: (stage) =>
-      work(stage, (_, run) =>
-        run.step("poll", () => {
-          throw new RetryLaterError("not ready", { delayMs: minute });
-        }),
+      work(
+        stage,
+        (_, run) =>
+          run.step("poll", () => {
+            throw new RetryLaterError("not ready", { delayMs: minute });
+          }),
+        { steps: ["poll"] },
       ),
   },
   one_bad_job: {
@@ -200,17 +215,18 @@ interface Work extends Pick<QueueOptions<number, void>, "timeoutMs" | "rate" | "
   readonly concurrency?: number;
   readonly key?: string;
   readonly delayMs?: number;
+  readonly steps?: readonly string[];
 }
 
 /** Adds jobs whose values count from 0, and starts a worker. */
 async function work(
   { node, name }: Stage,
-  handler: JobHandler<number, void>,
-  { jobs = 2, concurrency, key, delayMs, ...options }: Work = {},
+  handler: JobHandler<number, void, string>,
+  { jobs = 2, concurrency, key, delayMs, steps, ...options }: Work = {},
 ) {
   const queue = await node.open(defineQueue(name, { schema: z.number(), ...options }));
   for (let job = 0; job < jobs; job++) await queue.add(job, { key, delayMs });
-  queue.work(handler, { concurrency });
+  queue.work(handler, { steps, concurrency });
   return queue;
 }
 
