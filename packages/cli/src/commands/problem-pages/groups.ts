@@ -93,7 +93,7 @@ export const groupPages: ProblemPages = {
   },
   "group.command-failed": {
     text: [
-      "In the last five minutes, its handler has thrown something other than a `Rejection`, or returned a promise. **Its changes until then remain.** The member's log has the error. The fix needs a new `version` if the handler had already changed the state, or if the command then succeeds.",
+      "Its handler threw something other than a `Rejection`, or returned a promise. The fix needs a new `version` if it had already changed the state, or then succeeds.",
     ],
   },
   "group.migration-failed": {
