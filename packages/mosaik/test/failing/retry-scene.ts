@@ -54,8 +54,8 @@ export async function start(seed: number, options: Partial<QueueOptions<string, 
     },
     /** Starts a healthy worker, and fills it with a long job. It must be the first worker. */
     async addBusyWorker(forMs: number) {
-      const busy = await addWorker((job, { signal }, node) =>
-        node.sleep(job === "long" ? forMs : 50, signal),
+      const busy = await addWorker((job, { step, signal }, node) =>
+        job === "long" ? step("long", () => node.sleep(forMs, signal)) : node.sleep(50, signal),
       );
       await queue.add("long");
       return busy;

@@ -142,6 +142,9 @@ export interface WorkOptions<Listed extends string = string> {
    * - It has a record of a name that the worker does not list. So keep a removed step listed until its jobs have ended.
    * - The handler uses a name that the job's list lacks, and the worker does not list all of the job's names, or the
    *   handler has yet to reach the job's latest outcome or one of its pending waits.
+   *
+   * With `steps`, every job counts as a workflow: the worker reports `worker.stalled` if a job without a `timeoutMs` spends
+   * five minutes outside its steps and waits, and reports no progress.
    */
   readonly steps?: readonly Listed[] | undefined;
   /**
