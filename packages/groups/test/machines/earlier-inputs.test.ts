@@ -86,7 +86,13 @@ test("a query takes no input, and no field, that an earlier handler lacks", () =
   expectTypeOf<QueryInput<typeof Second, "mended">>().toEqualTypeOf<string | undefined>();
 });
 
-test("so does a command, unless the earlier version has a schema, which is checked at the call", () => {
+test("the type that the compiler names in its error says what to do", () => {
+  expectTypeOf<NonNullable<QueryInput<typeof Second, "all">>>().toHaveProperty(
+    "an earlier version would ignore this input: let its handler take it, or use a new name",
+  );
+});
+
+test("a command is held to its earlier handlers too, unless they have a schema", () => {
   const calls = (shop: Group<typeof Second>) => [
     shop.execute("clear"),
     shop.execute("checked", { from: 0, who: "ann" }),

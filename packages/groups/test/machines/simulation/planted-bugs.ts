@@ -173,7 +173,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     ],
     violation: /the refused payment/,
     needs: ({ deploys }) => deploys === "correct",
-    seed: 4,
+    seed: 46,
   },
   {
     name: "unchecked-fields",
