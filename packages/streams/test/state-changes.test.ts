@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { defineStream, type ProduceOptions } from "../src/index.ts";
+import { defineStream, type ProduceOptions, type SendOptions } from "../src/index.ts";
 import { type Cluster, inCluster } from "./cluster.ts";
 
 const Sales = defineStream<number>("sales");
@@ -27,6 +27,43 @@ describe("stateChanges", () => {
       const options = { initialState: () => [100], stateChanges: "after-send" } as const;
       const state = { items: [100, 1, 2, 3, 4], sequence: 4 };
       expect(await lateState(cluster, options)).toMatchObject(state);
+    }));
+
+  it('"after-send" has every call in the second state, if the first that resolves closes the producer', () =>
+    inCluster(async (cluster) => {
+      const [feed, late] = [await cluster.node(), await cluster.node()];
+      let total = 0;
+      const producer = feed.streams.produce(Sales, {
+        requiredGroups,
+        lag: { maxItems: 4 },
+        initialState: () => [total],
+        stateChanges: "after-send",
+      });
+      const handled = { until: "handled", signal: new AbortController().signal } as const;
+      const add = async (amounts: number[], options: SendOptions): Promise<void> => {
+        await producer.sendMany(amounts, options);
+        for (const amount of amounts) total += amount;
+      };
+      const closing = (async () => {
+        await producer.send(1, handled);
+        total += 1;
+        await producer.close();
+      })();
+      void add([2], handled);
+      void add([4, 8, 16], { until: "queued" });
+      let shown = 0;
+      const consumer = late.streams.consume(Sales, { start: "initial-state" });
+      void (async () => {
+        for await (const delivery of consumer.deliveries()) {
+          if (delivery.kind === "item") shown += delivery.item;
+          else if (delivery.kind === "initial-state")
+            shown = delivery.items.reduce((sum, amount) => sum + amount);
+        }
+      })();
+      await consumer.when.caughtUp();
+      late.streams.workBatches(Sales, "billing", () => {});
+      await closing;
+      expect([shown, total]).toEqual([31, 31]);
     }));
 
   it('"before-send" adds nothing to a state', () =>
