@@ -237,6 +237,17 @@ describe("a function that names the sources", () => {
       expect(shown).toEqual([5, 7, 5]);
     }));
 
+  test("forgets the former source of a peer, so a new feed of that source needs no pass", () =>
+    inCluster(async (cluster) => {
+      const moving = await feed(cluster, 1, "bonn");
+      const { view } = await board(cluster, byTag);
+      moving.node.discovery.addTags("north");
+      await cluster.sleep(2_000);
+      await feed(cluster, 2, "bonn");
+      await cluster.sleep(2_000);
+      expect([view.get(), moving.states()]).toEqual([3, 1]);
+    }));
+
   test.each<[string, () => unknown]>([
     ["throws", () => JSON.parse("")],
     ["returns nothing", () => undefined],

@@ -46,7 +46,7 @@ export class PassSources {
   narrow({ hasBegun, producers }: ProducerSurvey): ProducerSurvey {
     const sources = this.#sources;
     for (const [source, peer] of this.#folded)
-      if (sources.sourceOf(peer) === undefined) this.#folded.delete(source);
+      if (sources.sourceOf(peer) !== source) this.#folded.delete(source);
     for (const [peer, what] of this.#leftOut) {
       if (what === "state" && sources.isChosen(peer)) this.#producers.outdate();
       if (!producers.has(peer)) this.#leftOut.delete(peer);
