@@ -220,6 +220,10 @@ export class StreamView<Value> extends View<Value> {
     for await (const delivery of pass.consumer.deliveries()) {
       if (this.ended.aborted || (pass !== this.#shown && pass !== this.#next)) return;
       const { producer } = delivery;
+      if (delivery.kind === "initial-state") {
+        this.#survey(pass);
+        this.#reviewing.schedule();
+      }
       if (pass.sources !== undefined && !this.#admit(pass, producer, delivery.kind)) continue;
       if (ignored.has(producer)) continue;
       if (delivery.kind === "item") this.#foldItem(pass, delivery.item, producer);
@@ -231,10 +235,6 @@ export class StreamView<Value> extends View<Value> {
   /** Returns false if the pass folds another producer of the same source. */
   #admit(pass: Pass<Value>, producer: PeerId, kind: DeliveryKind): boolean {
     const nowMs = this.#context.clock.monotonic();
-    if (kind === "initial-state") {
-      this.#survey(pass);
-      this.#reviewing.schedule();
-    }
     // The next pass gets states and recent items again, which would make a silent producer seem to send.
     const silent = pass === this.#shown ? this.#sources?.hear(producer, nowMs) : undefined;
     if (silent !== undefined && kind === "item") {
@@ -251,8 +251,6 @@ export class StreamView<Value> extends View<Value> {
 
   /** Returns false if the state is left to a later pass. */
   #foldState(pass: Pass<Value>, items: readonly unknown[], producer: PeerId): boolean {
-    this.#survey(pass);
-    this.#reviewing.schedule();
     if (!pass.producers.takeState(producer)) return false;
     for (const item of items) this.#foldItem(pass, item, producer);
     return true;
