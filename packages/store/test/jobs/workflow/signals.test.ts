@@ -515,7 +515,13 @@ describe("the signals that a job has not received", () => {
           { kind: "failed", error: { message: (await queue.get("ann"))?.error } },
         ]);
         const booked: unknown[] = [];
-        queue.work(take(booked), { steps: ["deposit:*", "book:*", "mail"] });
+        queue.work(
+          async (count, run) => {
+            await run.step("mail", () => calls.push("mail"));
+            await take(booked)(count, run);
+          },
+          { steps: ["mail", "deposit:*", "book:*"] },
+        );
         await queue.retry("ann");
         await queue.waitFor("ann");
         expect(booked).toEqual([7]);

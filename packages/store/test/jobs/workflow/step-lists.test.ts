@@ -269,6 +269,26 @@ it("a name in both lists runs before the steps that the job has recorded", () =>
     expect(job.effects).toEqual(["item:2", "item:1"]);
   }));
 
+it("a first step begins only when the job's list and answers are stored", () =>
+  withJob(async (job) => {
+    const node = await job.cluster.client();
+    let hasCrashed = false;
+    const crash = () => {
+      job.cluster.kill(node);
+      hasCrashed = true;
+      return hang();
+    };
+    (await node.open(numbers())).work((_, run) => run.has("settle") && run.step("send", crash), {
+      steps: ["send", "settle"],
+      leaseMs: 1_000,
+    });
+    await job.cluster.until(() => hasCrashed);
+    await untilState(job.queue, job.cluster, "a", "waiting");
+    expect(await job.run(...release("send"))).toContain('asked for "settle"');
+    await job.run("send settle gift", (run) => run.has("gift"));
+    expect(await job.queue.waitFor("a")).toBe(false);
+  }));
+
 describe("run.has()", () => {
   it("stores a true answer before the next step begins, which keeps older workers away", () =>
     withJob(async (job) => {
