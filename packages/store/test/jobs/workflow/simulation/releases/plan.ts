@@ -2,7 +2,7 @@ import type { Dice, FaultName } from "@mosaik/simulator";
 import { carelessChanges, guidedChanges, History, isCareless, type Release } from "./release.ts";
 
 /** How one release reaches the workers. */
-export interface Deploy {
+interface Deploy {
   /** The number of the release. */
   readonly release: number;
   /** Whether it waits until the jobs that an earlier release than the present one may have met have ended. */

@@ -15,7 +15,7 @@ import { insist } from "../../../simulation/expectations.ts";
 import { Limiter } from "../shop/shop.ts";
 import { Handler, type Host } from "./handler.ts";
 import { checkJob, hasEnded, type JobJournal, mayDecline } from "./model.ts";
-import { type Deploy, type Plan, planOf } from "./plan.ts";
+import { type Plan, planOf } from "./plan.ts";
 import { plantedBugs } from "./planted-bugs.ts";
 import { isCareless, limiterCount, type Release } from "./release.ts";
 
