@@ -41,7 +41,7 @@ export const jobPages: ProblemPages = {
   "queue.declined": {
     text: [
       "A job has been declined for a minute. Read the reasons with `mosaik queues jobs QUEUE --state declined`, then roll back or deploy a release that can run the jobs. Otherwise they become dead letters after seven days.",
-      "After a rollback, a workflow waits if it has run or asked for a step that the old release lacks. Deploy the newer release again, or add that name to `steps`, which lets the job end without the step.",
+      "After a rollback, a workflow waits if it has run or asked for a step that the old release lacks. Redeploy the newer release. Adding that name to `steps` skips a new step, **but repeats a renamed one**.",
     ],
   },
   "queue.dead-letters": {

@@ -105,15 +105,16 @@ export class StepList {
       this.#mustNarrow =
         this.#findDropped() !== undefined && ![...this.#narrower.values()].includes(this.#ofWorker);
     } else if (this.#loaded.size > 0 && this.#ofWorker !== noNames) {
-      // COMPAT(9b0124bb5): its workers store no list. If the job has evidently begun with other names than this worker's,
-      // the next worker must know that too. The report of a decline is applied after this change.
+      // A job that a worker of 9b0124bb5 has begun has no list. If it has evidently begun with other names than this
+      // worker's, the next worker must know that too. The report of a decline is applied after this change.
       this.#storeList(unlisted === undefined ? this.#ofWorker : undefined);
     }
     this.#loaded.clear();
     if (unlisted === undefined) return;
     this.#stepLog.decline(
       `the job has run or asked for "${unlisted}", which this worker does not list; deploy a release that has this ` +
-        `step, or add "${unlisted}" to the option steps of work(), which lets the job go on without it`,
+        `step, or add "${unlisted}" to the option steps of work(), which lets the job go on without it; but a ` +
+        `renamed step then repeats under its old name, unless the handler chooses its name with run.has("${unlisted}")`,
     );
   }
 
@@ -134,13 +135,14 @@ export class StepList {
     return isListed;
   }
 
-  /** Call this before a step, a wait or a child begins or is replayed. @throws the reason if it declines the job. */
-  admit(name: string, key: Key, kind: StepKind): void {
-    if (!this.#ofWorker.has(name)) this.#stepLog.decline(describeUnlisted(name));
+  /** Call this before a step, a wait or a child begins or is replayed. Returns why the job must be declined, if it must. */
+  admit(name: string, key: Key, kind: StepKind): string | undefined {
+    if (!this.#ofWorker.has(name)) return describeUnlisted(name);
     this.#storeList(this.#ofWorker);
-    if (this.#stepLog.get(key) !== undefined) return;
+    if (this.#stepLog.get(key) !== undefined) return undefined;
     if (!this.#ofJob.has(name) && !this.#marks.has(name)) {
-      if (!this.#takesNewNames) this.#checkNewName(name);
+      const objection = this.#takesNewNames ? undefined : this.#objectToNewName(name);
+      if (objection !== undefined) return objection;
       this.#takesNewNames = true;
       // A wait or a child has a record from its beginning.
       if (kind === "step") this.#mark(name);
@@ -149,6 +151,7 @@ export class StepList {
       this.#mark(name);
     }
     if (this.#mustNarrow) this.#narrow();
+    return undefined;
   }
 
   /** Whether a worker that lacks a name has continued the job. */
@@ -163,23 +166,21 @@ export class StepList {
     return this.#ofJob.entries.find((entry) => !this.#ofWorker.has(entry));
   }
 
-  #checkNewName(name: string): void {
-    const stepLog = this.#stepLog;
+  #objectToNewName(name: string): string | undefined {
     const lacks = `the job began with a list of steps that lacks "${name}"`;
     const dropped = this.#findDropped();
     if (dropped !== undefined) {
-      stepLog.decline(
+      return (
         `${lacks} and has "${dropped}", which this worker does not list, so one may be another name for the other; ` +
-          `deploy the release that began the job, or list both names, and run "${name}" only if run.has("${name}")`,
+        `deploy the release that began the job, or list both names, and run "${name}" only if run.has("${name}")`
       );
     }
-    const ahead = stepLog.findRecordAhead();
-    if (ahead !== undefined) {
-      stepLog.decline(
-        `${lacks}, and has already come to "${ahead}"; deploy the release that began the job, or run "${name}" ` +
-          `only if run.has("${name}")`,
-      );
-    }
+    const ahead = this.#stepLog.findRecordAhead();
+    if (ahead === undefined) return undefined;
+    return (
+      `${lacks}, and has already come to "${ahead}"; deploy the release that began the job, or run "${name}" ` +
+      `only if run.has("${name}")`
+    );
   }
 
   #readList({ output, number }: StepRecord): JobNames {

@@ -12,6 +12,7 @@ import { workerBackoff } from "../../config.ts";
 import { decodeKey, encodeKey } from "../../engine/encoding/key-format.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
+import { interruptedStepMs } from "../config.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 import { isListRecord } from "./list-records.ts";
 import type { Ending } from "./operations/compensation.ts";
@@ -126,6 +127,8 @@ export class StepLog {
   #suspension: { over?: PromiseWithResolvers<void> } | undefined;
   #isLeaving = false;
   #isAtBoundary = false;
+  /** Set if the job is declined at that boundary, instead of being handed over. */
+  #declining: { readonly reason: Error; readonly timer: Timer } | undefined;
   #end: { readonly reason: unknown; readonly dropsWaits: boolean } | undefined;
 
   constructor(init: StepLogInit) {
@@ -251,11 +254,11 @@ export class StepLog {
   }
 
   /**
-   * Takes a name for a step or a wait, and returns its key.
+   * Takes a name for a step or a wait, and returns its key, or else why the caller must decline the job.
    *
-   * @throws the reason if the name cannot be used, which ends the run first.
+   * @throws the reason if no release could use the name, which ends the run first.
    */
-  claim(name: string, kind: StepKind): Key {
+  claim(name: string, kind: StepKind): Key | Error {
     const key = encodeKey(name);
     const recorded = this.get(key);
     if (this.#claimed.has(key)) {
@@ -265,12 +268,13 @@ export class StepLog {
       );
     }
     if (recorded !== undefined && recorded.kind !== kind) {
-      this.decline(
+      return new Error(
         `"${name}" was recorded as a ${recorded.kind}, but this release uses that name for a ${kind}; give it a new name`,
       );
     }
     if (kind !== "compensation") {
-      this.list.admit(name, key, kind);
+      const objection = this.list.admit(name, key, kind);
+      if (objection !== undefined) return new Error(objection);
       const count = this.#claimed.size + this.list.recordCount;
       if (recorded === undefined && count >= queueLimits.steps) this.failAsFull();
     }
@@ -529,6 +533,24 @@ export class StepLog {
     throw reason;
   }
 
+  /**
+   * Declines the job once the running steps are recorded, because each worker that gets it would otherwise repeat them.
+   * The time is limited, since a step may depend on the call that was refused. Rejects when the run ends.
+   */
+  declineAtBoundary(reason: Error): Promise<never> {
+    const { clock } = this.#init.client.context;
+    this.#declining ??= {
+      reason,
+      timer: clock.after(interruptedStepMs, () => this.declineIfDue()),
+    };
+    return this.handOver();
+  }
+
+  /** Ends the run now if {@link declineAtBoundary} was called. */
+  declineIfDue(): void {
+    if (this.#declining !== undefined) this.#init.decline(this.#declining.reason);
+  }
+
   /** @throws the reason if the run has ended. */
   throwIfEnded(): void {
     if (this.#end !== undefined) throw this.#end.reason;
@@ -543,6 +565,7 @@ export class StepLog {
     this.#end = { reason, dropsWaits };
     this.#timer?.cancel();
     this.#quietTimer?.cancel();
+    this.#declining?.timer.cancel();
     this.#init.scope.onUnlock = undefined;
     // The handler may have called a helper function that it does not await yet.
     ignoreRejectionsWith(reason);
@@ -573,6 +596,7 @@ export class StepLog {
     const isIdle = this.#busy === 0 && this.#reading === undefined;
     // A run that compensates has nothing but steps to finish, so it is at a boundary whenever none is running.
     const isAtBoundary = this.#isAtBoundary || (this.#isLeaving && this.ending !== undefined);
+    if (this.#declining !== undefined && isIdle) return this.declineIfDue();
     if (isAtBoundary && isIdle) return this.#suspend("hand-over");
     const delivery = this.signals.nextDelivery();
     // It is rejected only if the run has ended.

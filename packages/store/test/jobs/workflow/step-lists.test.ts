@@ -176,6 +176,15 @@ describe("a record whose name a worker does not list", () => {
       expect(job.effects).toEqual(["survey", "ship"]);
     }));
 
+  it("may be a step's new name, so the advice warns that listing it is not enough", () =>
+    withJob(async (job) => {
+      const renamed: Handler = (run, step) =>
+        inOrder(run.has("pay") ? "pay wait" : "charge wait")(run, step);
+      await job.run("charge pay wait", renamed);
+      await job.approve();
+      expect(await job.run(...release("charge wait"))).toMatch(/renamed .*run\.has\("pay"\)/);
+    }));
+
   it("keeps that worker from undoing the job", () =>
     withJob(async (job) => {
       const handler: Handler = async (run, step) => {
@@ -288,6 +297,71 @@ it("a first step begins only when the job's list and answers are stored", () =>
     await job.run("send settle gift", (run) => run.has("gift"));
     expect(await job.queue.waitFor("a")).toBe(false);
   }));
+
+describe("a decline beside a running step", () => {
+  const beside =
+    (job: Deploys, rest: Handler): Handler =>
+    async (run, step) => {
+      await inOrder("wait")(run, step);
+      const charging = run.step("charge", async () => {
+        job.effects.push("charge");
+        await job.cluster.sleep(100);
+      });
+      await Promise.all([charging, rest(run, step)]);
+    };
+
+  it.each<[string, string, Handler]>([
+    ["that the job's list lacks", "wait charge send", (_, step) => step("send")],
+    ["that the worker does not list", "wait charge", (_, step) => step("send")],
+  ])("for a name %s lets that step be recorded first", (_, names, rest) =>
+    withJob(async (job) => {
+      await job.run(...release("wait charge ship"));
+      await job.approve();
+      expect(await job.run(names, beside(job, rest))).toContain('"send"');
+      expect(await job.run(names, beside(job, rest))).toContain('"send"');
+      expect(await job.run(...release("wait charge ship"))).toBe("completed");
+      expect(job.effects).toEqual(["charge", "ship"]);
+    }),
+  );
+
+  it.each([
+    ["returns", () => {}],
+    ["throws", refuse],
+  ])("holds even if the handler %s meanwhile", (_, end) =>
+    withJob(async (job) => {
+      const reason = await job.run("first charge", async (run, step) => {
+        await step("first");
+        run.step("charge", () => job.cluster.sleep(100));
+        run.step("send", () => {});
+        end();
+      });
+      expect(reason).toContain('"send"');
+      expect(await timeline(job.queue, "a")).toEqual(["first completed", "charge completed"]);
+    }),
+  );
+
+  it("does not wait for ever", () =>
+    withJob(async (job) => {
+      const worker = job.queue.work(
+        async (_, run) => {
+          await run.step("first", () => {});
+          await Promise.all([run.step("charge", hang), run.step("send", () => {})]);
+        },
+        { steps: ["first", "charge"] as string[] },
+      );
+      expect(await nextDecline(worker)).toContain('"send"');
+      await worker.close({ timeoutMs: 0 });
+    }));
+
+  it("keeps a step from beginning that has waited for the job's list", () =>
+    withJob(async (job) => {
+      const reason = await job.run("outer charge", (run, step) =>
+        Promise.all([run.step("outer", () => step("other")), step("charge")]),
+      );
+      expect(reason).toContain('"other"');
+      expect(job.effects).toEqual([]);
+    }));
+});
 
 describe("run.has()", () => {
   it("stores a true answer before the next step begins, which keeps older workers away", () =>

@@ -57,13 +57,15 @@ export class AttemptRunner {
 
   /** Makes one attempt of a step, and stores its outcome. */
   async run(step: OpenStep, key: Key, before: SeenRecord | undefined): Promise<void> {
-    const { list } = this.#init.stepLog;
+    const { stepLog } = this.#init;
     step.beginAttempt();
     try {
       const isStartStored = before !== undefined && hasOnlyBegun(before);
       if (step.settings.hasCompensation && !isStartStored)
         await this.#recorder.storeStart(step, key, before);
-      else if (list.storing !== undefined) await list.storing;
+      else if (stepLog.list.storing !== undefined) await stepLog.list.storing;
+      // The run may have ended since that write was confirmed, and nothing would then abort this attempt.
+      stepLog.throwIfEnded();
       const attempt = new StepAttempt(this.#init.client.context.clock, step, key, before);
       await this.#callInSpan(attempt).then(
         (result) => this.#inOrder(() => this.#recorder.storeResult(attempt, result)),

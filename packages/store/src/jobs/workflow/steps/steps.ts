@@ -182,6 +182,7 @@ export class Steps {
     if (how === "returned" && lostWait !== undefined) this.#openCalls.refuseReturn(lostWait);
     const waitForSteps = async (): Promise<void> => {
       while (this.#openSteps.hasStepsToWaitFor) await this.#openSteps.nextProgress();
+      stepLog.declineIfDue();
       if (how === "returned") this.#openSteps.throwIfUnhandled();
     };
     // A job that undoes its steps has replayed its handler only to find them.
@@ -229,6 +230,12 @@ export class Steps {
       );
     }
     const key = stepLog.claim(name, kind);
+    if (key instanceof Error) {
+      // An outer step cannot end without its inner step, so it would be waited for in vain.
+      return this.isInStep && !isInner
+        ? stepLog.declineAtBoundary(key)
+        : stepLog.decline(key.message);
+    }
     this.failures.callBegan(key, kind);
     if (isInner) this.#innerNames.add(outer, key);
     const working = this.refusedChildren.store()?.then(() => work(key)) ?? work(key);
