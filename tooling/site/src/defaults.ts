@@ -47,6 +47,7 @@ const rowsByArea: Readonly<Record<string, readonly Row[]>> = {
     ["Value of a job", size(itemLimits.valueBytes)],
     ["Result of a job or a step", size(queueLimits.outputBytes)],
     ["Steps, waits and children of a job", count(queueLimits.steps)],
+    ["Characters in a worker's `steps`", count(queueLimits.stepListLength)],
     ["All results and errors of a job", size(queueLimits.stepLogBytes)],
     ["All signals of a job", size(queueLimits.signalBytes)],
     ["Signals that no wait has received", count(queueLimits.keptSignals)],
