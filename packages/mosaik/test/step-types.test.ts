@@ -57,6 +57,16 @@ test("a handler can use only the names that its worker lists", () => {
   }).toBeFunction();
 });
 
+test("without the option steps, the compiler's error for a name mentions that option", () => {
+  expectTypeOf((orders: Queue<string>) => {
+    orders.work((_, run) => {
+      expectTypeOf(run.step).parameter(0).toExtend<`${string}option steps${string}`>();
+      expectTypeOf(run.step).parameter(0).not.toBeNever();
+      expectTypeOf(run).toExtend<JobRun>();
+    });
+  }).toBeFunction();
+});
+
 test("a helper takes the run of any worker that lists the helper's names", () => {
   expectTypeOf<JobRun<"charge" | "ship">>().toExtend<JobRun<"charge">>();
   expectTypeOf<JobRun<"charge">>().toExtend<JobRun>();

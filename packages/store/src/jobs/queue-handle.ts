@@ -110,7 +110,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
    * });
    * ```
    */
-  work<const Listed extends string = never>(
+  work<const Listed extends string = "a name that is listed in the option steps of work()">(
     handler: JobHandler<Value, Returned, NoInfer<StepName<Listed>>>,
     options?: WorkOptions<Listed>,
   ): JobWorker<Value> {
