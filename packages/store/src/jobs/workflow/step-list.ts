@@ -171,8 +171,9 @@ export class StepList {
     const dropped = this.#findDropped();
     if (dropped !== undefined) {
       return (
-        `${lacks} and has "${dropped}", which this worker does not list, so one may be another name for the other; ` +
-        `deploy the release that began the job, or list both names, and run "${name}" only if run.has("${name}")`
+        `${lacks} and has "${dropped}", which this worker does not list; deploy the release that began the job, or ` +
+        `list both names: if they are different steps, or "${dropped}" was never used, that is enough; only if one is ` +
+        `another name for the other, choose with run.has("${name}") ? "${name}" : "${dropped}"`
       );
     }
     const ahead = this.#stepLog.findRecordAhead();

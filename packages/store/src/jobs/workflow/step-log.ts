@@ -284,12 +284,14 @@ export class StepLog {
 
   /**
    * The name of a record that the handler has not reached, and that is pending or no older than the handler's latest
-   * outcome. It may never reach an older record, such as a step inside a step that has ended.
+   * outcome. It may never reach an older record, such as a step inside a step that has ended. A failure that a retry has
+   * reopened does not count, because the fix for it may be a step before it.
    */
   findRecordAhead(): string | undefined {
-    for (const [key, { kind, state, sequence }] of this.records()) {
+    for (const [key, record] of this.records()) {
+      const { kind, state, sequence } = record;
       const isDroppedSignal = kind === "signal" && state === "failed";
-      if (this.#claimed.has(key) || isDroppedSignal) continue;
+      if (this.#claimed.has(key) || isDroppedSignal || isReopened(record)) continue;
       // A wait that has taken an early signal shares the sequence of the outcome before it.
       if (state === "waiting" || sequence >= this.deliveredSequence) return String(decodeKey(key));
     }
@@ -745,6 +747,12 @@ export class StepLog {
  */
 function isClaimedByReplay({ kind, state }: SeenRecord): boolean {
   return kind === "signal" ? state !== "failed" : kind !== "child";
+}
+
+/** Whether a retry of the job has taken back the failure of a step or a child, which is now due to begin again. */
+function isReopened({ kind, state, sequence, attempts, postponements }: SeenRecord): boolean {
+  if (attempts + postponements > 0) return false;
+  return kind === "child" || (kind === "step" && state === "waiting" && sequence > 0);
 }
 
 /** The record that the data nodes store for a change that ends a step. */

@@ -48,6 +48,9 @@ export function readStepNames(steps: readonly string[] | undefined): StepNames |
   const entries = new Set<string>();
   let length = 0;
   for (const entry of steps) {
+    const text =
+      'a string, such as "charge", "remind:*" with a * for any text, or the name of a signal';
+    checkType(`steps[${entries.size}] of work()`, text, entry, typeof entry === "string");
     checkStepName(`steps[${entries.size}]`, entry);
     if (entries.has(entry)) throw new RangeError(`steps of work() has "${entry}" twice`);
     entries.add(entry);

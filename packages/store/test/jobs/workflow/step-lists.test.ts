@@ -102,6 +102,8 @@ describe("the option steps", () => {
     [null, TypeError, "an array of names"],
     [new Set(["charge"]), TypeError, "an array of names"],
     [["charge", 1], TypeError, "steps[1]"],
+    [[/remind:.+/], TypeError, '"remind:*"'],
+    [[Approval], TypeError, "the name of a signal"],
     [[""], RangeError, "steps[0]"],
     [["x".repeat(201)], RangeError, "steps[0]"],
     [["undo:charge"], RangeError, "reserved"],
@@ -216,6 +218,55 @@ describe("a name that the job's list lacks", () => {
       const renamed: Handler = (run, step) => step(run.has("pay") ? "pay" : "charge");
       expect(await job.run("charge pay", renamed)).toBe("completed");
       expect(job.effects).toEqual(["charge", "charge"]);
+    }));
+
+  it("runs once both names are listed, as the advice says, if the old one was a typo", () =>
+    withJob(async (job) => {
+      const handler = inOrder("charge ship");
+      await job.run("charge shpi", handler);
+      expect(await job.run("charge ship", handler)).toMatch(
+        /"shpi" was never used, that is enough.*another name.*run\.has\("ship"\)/,
+      );
+      expect(await job.run("charge shpi ship", handler)).toBe("completed");
+      expect(job.effects).toEqual(["charge", "ship"]);
+    }));
+
+  it("runs before a failed step that a retry has reopened, unless it may be a new name", () =>
+    withJob(async (job) => {
+      await job.run("charge ship", async (run, step) => {
+        await step("charge");
+        await run.step("ship", refuse);
+      });
+      await job.queue.retry("a");
+      expect(await job.run("charge pay ship", inOrder("pay ship"))).toContain('come to "charge"');
+      expect(await job.run(...release("charge send"))).toContain('asked for "ship"');
+      expect(await job.run(...release("charge token ship"))).toBe("completed");
+      expect(job.effects).toEqual(["charge", "token", "ship"]);
+    }));
+
+  it("runs before a failed child that a retry has reopened", () =>
+    withJob(async (job) => {
+      const shipping =
+        (names: string): Handler =>
+        async (run, step) => {
+          if (run.id === "child") return job.effects.includes("token") ? step("label") : refuse();
+          await inOrder(names)(run, step);
+          return run.waitForChild(await run.startChild("ship", numbers(), 2, { id: "child" }));
+        };
+      await job.run("charge ship label", shipping("charge"));
+      await job.queue.retry("a");
+      expect(await job.run("charge token ship label", shipping("charge token"))).toBe("completed");
+      expect(job.effects).toEqual(["charge", "token", "label"]);
+    }));
+
+  it("does not run before a step that waits for its next attempt", () =>
+    withJob(async (job) => {
+      const retry = { backoffMs: 60_000 };
+      await job.run("ship", (run) =>
+        run.step("ship", () => Promise.reject(new Error()), { retry }),
+      );
+      await job.queue.promote("a");
+      expect(await job.run(...release("token ship"))).toContain('come to "ship"');
     }));
 
   it.each([
