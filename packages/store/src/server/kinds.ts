@@ -23,7 +23,7 @@ import { toolsKind } from "./tools/operations.ts";
  *   sets its former data aside when it returns, and gets no copy until it is upgraded.
  * - A restore is refused, and changes nothing, if the level changes during its upload. It can then be repeated.
  */
-export const latestLevel = 2;
+export const latestLevel = 3;
 
 /**
  * The kinds of collections that every data node knows. Data nodes must agree on the result, the cost and the effect of
