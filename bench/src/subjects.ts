@@ -149,7 +149,7 @@ export const subjects: Readonly<Record<string, Subject>> = {
     hasRoundsOption: true,
   },
   cliffs: {
-    summary: "Backups, restores and large machines, compared with an earlier commit",
+    summary: "Backups, restores, large machines and failing keys, compared with an earlier commit",
     ...eachOf(cliffCases),
     quick: namesOf(cliffCases),
     published: [],
@@ -159,6 +159,7 @@ export const subjects: Readonly<Record<string, Subject>> = {
       "machine-backup": "A backup of a state machine",
       "commands-large-state": "Commands on a large state",
       "guard-writes-beside-backup": "Writes during a backup",
+      "failing-keys-N": "A healthy key of a consumer group beside N failing keys",
     },
     sides: { baseline: speedSides.baseline },
     packages: [],

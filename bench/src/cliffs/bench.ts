@@ -8,6 +8,7 @@ import { Site } from "../speed/systems.ts";
 import type { Samples } from "../speed/workloads.ts";
 import { inTurns } from "../turns.ts";
 import type { Calls } from "./calls.ts";
+import { besideFailingKeys } from "./failing-keys.ts";
 import {
   backup,
   commandsOnLargeState,
@@ -28,6 +29,9 @@ export const benchCases: readonly BenchCase[] = [
   compare("machine-backup", machineBackup),
   compare("commands-large-state", commandsOnLargeState),
   compare("guard-writes-beside-backup", writesBesideBackup),
+  compare("failing-keys-0", besideFailingKeys(0, 0)),
+  compare("failing-keys-100", besideFailingKeys(100, 1_000)),
+  compare("failing-keys-10000", besideFailingKeys(10_000, 100)),
 ];
 
 /** A case that runs the same program on our build, and on the baseline if there is one. */

@@ -31,4 +31,9 @@ export interface Calls {
   readonly execute: Call<{ readonly count: number; readonly accounts: number }, number>;
   /** How often an account has been opened or changed. */
   readonly total: Call<null, number>;
+  readonly startWebhooks: Call<null>;
+  /** Appends events of failing keys. Once the consumer group has passed them, it returns the bytes that the group stores. */
+  readonly pileUp: Call<{ readonly keys: number; readonly eventsPerKey: number }, number>;
+  /** Appends and handles events of the healthy key, up to 1,000 at a time, and counts the failed attempts of the others. */
+  readonly deliver: Call<number, { readonly seconds: number; readonly failures: number }>;
 }

@@ -1,40 +1,13 @@
 // Backups, restores and large machines. The amount of data and the number of commands are multiplied by `scale`.
 import assert from "node:assert/strict";
-import { execFile } from "node:child_process";
-import { randomBytes, randomUUID } from "node:crypto";
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
-import { promisify } from "node:util";
 import { createGroupKey, formatGroupKey } from "@mosaik/groups";
 import type { Figures } from "../run-cases.ts";
 import type { Site } from "../speed/systems.ts";
 import { quantile, sum } from "../statistics.ts";
-import type { Calls, Place } from "./calls.ts";
-
-const timeoutMs = 600_000;
-
-/** A network with a secret, which the command line of the site's checkout can join. */
-function createNetwork(site: Site<Calls>) {
-  const network = `cliffs-${randomUUID()}`;
-  const secret = randomBytes(32).toString("hex");
-  const seeds: string[] = [];
-  return {
-    async add(role: "client" | "data-node" | "member", place: Pick<Place, "dir" | "data"> = {}) {
-      const child = site.start(role);
-      seeds.push(await child.call("join", { network, secret, seeds, ...place }));
-      return child;
-    },
-    /** Runs `mosaik`, and returns the seconds from its start to its end. */
-    async timeCommand(...words: string[]): Promise<number> {
-      const bin = join(site.checkout, "packages/cli/dist/bin.js");
-      const flags = ["--network", network, "--seed", seeds[0] ?? "", "--secret-env", "SECRET"];
-      const options = { env: { ...process.env, SECRET: secret }, timeout: timeoutMs };
-      const beganMs = performance.now();
-      await promisify(execFile)(process.execPath, [bin, ...words, ...flags], options);
-      return (performance.now() - beganMs) / 1e3;
-    },
-  };
-}
+import type { Calls } from "./calls.ts";
+import { createNetwork, timeoutMs } from "./network.ts";
 
 async function megabytesOf(file: string): Promise<number> {
   return (await stat(file)).size / 1e6;

@@ -6,9 +6,11 @@ import type { BankAnswers } from "./bank.ts";
 import type { Calls, Place } from "./calls.ts";
 import { ownCpuUs } from "./loads.ts";
 import { checkNotes, deleteNote, fillNotes, keepWriting } from "./notes.ts";
+import { startWebhooks, type WebhookAnswers } from "./webhooks.ts";
 
 let node: Node;
 let bank: BankAnswers;
+let webhooks: WebhookAnswers;
 const writing = new AbortController();
 
 function startNode(place: Place): Promise<Node> {
@@ -34,6 +36,11 @@ const answers: Answers<Calls> = {
   openAccounts: (count) => bank.openAccounts(count),
   execute: (load) => bank.execute(load),
   total: () => bank.total(null),
+  async startWebhooks() {
+    webhooks = await startWebhooks(node);
+  },
+  pileUp: (backlog) => webhooks.pileUp(backlog),
+  deliver: (count) => webhooks.deliver(count),
 };
 
 serveCalls<Calls>(async () => answers, ["join"]);

@@ -28,6 +28,11 @@ export const labels: Readonly<Record<string, string>> = {
   // cliffs
   commandSeconds: "Time from the start of the command to its end (s)",
   statusSeconds: "The same for `mosaik data status` (s)",
+  healthyPerSecond: "Events of the healthy key per second",
+  failuresPerSecond: "Failed attempts of the other keys per second meanwhile",
+  waitingEvents: "Events that wait for their keys",
+  waitingEventBytes: "Bytes that the group stores for each waiting event",
+  failingKeyBytes: "Bytes that it stores for the failed event of each key",
 
   // recording
   eventBytes: "Bytes per event, without mosaik's journal",

@@ -1,0 +1,36 @@
+// A healthy key of a consumer group beside failing keys. The numbers of keys and events are multiplied by `scale`.
+import { join } from "node:path";
+import type { Figures } from "../run-cases.ts";
+import type { Site } from "../speed/systems.ts";
+import type { Calls } from "./calls.ts";
+import { createNetwork, timeoutMs } from "./network.ts";
+
+/** The rate of one key, with events of 1 kB, while so many others fail and have so many events waiting each. */
+export function besideFailingKeys(
+  failingKeys: number,
+  eventsPerKey: number,
+): (site: Site<Calls>, scale: number) => Promise<Figures> {
+  return async (site, scale) => {
+    const { add } = createNetwork(site);
+    await add("data-node", { dir: join(site.folder, "data") });
+    const client = await add("client");
+    await client.call("startWebhooks", null);
+    const [keys, count] = [failingKeys * scale, 20_000 * scale];
+    await client.call("deliver", count, timeoutMs);
+
+    let stored: Figures = {};
+    if (keys > 0) {
+      // The first event of a key fails, and the group keeps a copy of it. The others wait in the log.
+      const failedBytes = await client.call("pileUp", { keys, eventsPerKey: 1 }, timeoutMs);
+      const bytes = await client.call("pileUp", { keys, eventsPerKey }, timeoutMs);
+      const waitingEvents = keys * eventsPerKey;
+      stored = {
+        waitingEvents,
+        waitingEventBytes: (bytes - failedBytes) / waitingEvents,
+        failingKeyBytes: failedBytes / keys,
+      };
+    }
+    const { seconds, failures } = await client.call("deliver", count, timeoutMs);
+    return { healthyPerSecond: count / seconds, failuresPerSecond: failures / seconds, ...stored };
+  };
+}
