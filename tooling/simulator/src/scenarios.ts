@@ -22,6 +22,7 @@ import { restores } from "../../../packages/store/test/data-node/simulation/rest
 import { rollout } from "../../../packages/store/test/data-node/simulation/rollout.ts";
 import { smallBudgets } from "../../../packages/store/test/engine/simulation/budgets.ts";
 import { quota } from "../../../packages/store/test/engine/simulation/workload.ts";
+import { failingKeys } from "../../../packages/store/test/event-log/failing-keys/simulation/workload.ts";
 import { recording } from "../../../packages/store/test/event-log/recording/simulation/workload.ts";
 import { recorderRestarts } from "../../../packages/store/test/event-log/restarts/simulation/workload.ts";
 import { groupOutput } from "../../../packages/store/test/event-log/simulation/group-output.ts";
@@ -105,8 +106,9 @@ const solitary: readonly Workload[] = [
   restores,
   // It harms one data node itself, and the others must stay healthy.
   rollout,
-  // It decides which release each data node runs.
+  // They decide which release each data node runs.
   levels,
+  failingKeys,
   // Its data nodes share their spaces, and it decides when machines come and go.
   placement,
   // It measures what each single fault costs.

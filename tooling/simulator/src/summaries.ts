@@ -11,6 +11,8 @@ const summaries: Readonly<Record<string, string>> = {
     "A script with old definitions, beside a service and an operator who configures its collections",
   elections: "Elections that spread over a fleet, with crash loops and functions that misbehave",
   events: "Event logs, their readers and their consumer groups",
+  "failing-keys":
+    "Hundreds of failing keys with long backlogs in a consumer group, across the rise from level 2",
   "false-alarms": "Healthy clusters, in which any reported problem is a false alarm",
   "first-node": "Data nodes in memory whose only seed restarts",
   fleet: "Streams with twenty producers, crowds of late consumers, and nodes with many streams",

@@ -28,7 +28,11 @@ export interface Ending {
 }
 
 /** All broken promises. */
-export function* checkGroup(stage: Stage, name: GroupName, ending: Ending): Generator<string> {
+export function* checkGroup(
+  stage: Stage<unknown>,
+  name: GroupName,
+  ending: Ending,
+): Generator<string> {
   const { journal } = stage;
   const group = journal.groups[name];
   const { move } = group;
@@ -190,7 +194,11 @@ function* checkGaps(
  * Every event was handled, is a dead letter, lies in a reported gap or was reported as discarded. From the position of a
  * move on, it was handled again. Each acknowledgement took effect once.
  */
-function* checkOutcomes({ journal }: Stage, name: GroupName, ending: Ending): Generator<string> {
+function* checkOutcomes(
+  { journal }: Stage<unknown>,
+  name: GroupName,
+  ending: Ending,
+): Generator<string> {
   const group = journal.groups[name];
   const { runs, gaps: allGaps, move, end, discarded } = group;
   const { from: movedAt = 0, offset: position = 0, calls = 0, result } = move ?? {};
@@ -220,7 +228,10 @@ function* checkOutcomes({ journal }: Stage, name: GroupName, ending: Ending): Ge
   const missed = gaps.flatMap((gap) =>
     range(gap.from, gap.to)
       .filter((offset) => isInGap(offset, gap, journal))
-      .map((offset) => gap.key === undefined || journal.log.has(offset)),
+      // The gap of a key may span an event that was discarded while it waited.
+      .map(
+        (offset) => gap.key === undefined || (journal.log.has(offset) && !discarded.has(offset)),
+      ),
   );
   const [least, most] = [missed.filter((isCertain) => isCertain).length, missed.length];
   const reported = end?.status.missed ?? -1;

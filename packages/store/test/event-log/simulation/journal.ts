@@ -20,7 +20,7 @@ export type Value = z.infer<typeof schema>;
 export const isOldFormat = ({ serial }: Pick<Value, "serial">): boolean => serial % 7 !== 0;
 
 /** The definition of the log in a release. */
-export function defineLog({ retain }: Plan, release: Release = "new") {
+export function defineLog({ retain }: Pick<Plan, "retain">, release: Release = "new") {
   return defineEventLog("events", {
     schema: release === "new" ? schema : schema.refine(isOldFormat),
     retain,
@@ -105,7 +105,7 @@ export class GroupFacts {
   /** It lasts until no run that was assigned before the move can start any more. */
   move:
     | (Period & {
-        readonly offset: number;
+        offset: number;
         calls: number;
         result?: SeekResult;
         /** Where the log began just after the move. */
@@ -179,9 +179,9 @@ export class Journal {
 }
 
 /** What the processes of a seed share. */
-export interface Stage {
+export interface Stage<ItsPlan = Plan> {
   readonly sim: Simulation;
-  readonly plan: Plan;
+  readonly plan: ItsPlan;
   readonly journal: Journal;
 }
 

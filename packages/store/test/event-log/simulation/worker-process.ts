@@ -1,23 +1,46 @@
 import { PermanentError, RetryLaterError } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
 import type { Process, Program } from "@mosaik/simulator";
-import type { JobWorker } from "../../../src/jobs/index.ts";
+import type { JobRetry, JobWorker } from "../../../src/jobs/index.ts";
 import { reportRuns } from "../../../src/jobs/worker/operations.ts";
 import type { EventRun } from "../../../src/replay/event-log/index.ts";
 import { insist } from "../../jobs/simulation/expectations.ts";
 import { defineLog, Effects, inProcess, type RunFacts, type Stage, type Value } from "./journal.ts";
-import { type GroupName, groupNames, type Release, settings } from "./plan.ts";
+import { type GroupName, groupNames, type Plan, type Release, settings } from "./plan.ts";
+
+/** What the workers of a process do. */
+interface Duties {
+  readonly groups: readonly GroupName[];
+  readonly retry: JobRetry;
+  /** Whether all events of a key fail at present, whatever their behaviour is. */
+  isDown(key: string | undefined): boolean;
+}
+
+const usualDuties: Duties = {
+  groups: groupNames,
+  retry: { attempts: settings.attempts, backoffMs: 100, maxBackoffMs: 300 },
+  isDown: () => false,
+};
+
+type WorkerStage = Stage<Pick<Plan, "retain" | "behaviours">>;
 
 /** A process with a worker of each group, whose handler does what the behaviour of its event says. */
 export class WorkerProcess implements Program {
-  readonly #stage: Stage;
+  readonly #stage: WorkerStage;
   readonly #process: Process;
+  readonly #duties: Duties;
   readonly #workers: JobWorker[] = [];
   readonly #runs: RunFacts[] = [];
 
-  constructor(stage: Stage, process: Process, release: Release) {
+  constructor(
+    stage: WorkerStage,
+    process: Process,
+    release: Release,
+    duties: Duties = usualDuties,
+  ) {
     this.#stage = stage;
     this.#process = process;
+    this.#duties = duties;
     this.#trace(`runs the ${release} release`);
     void inProcess(process, () => this.#work(release));
   }
@@ -49,7 +72,7 @@ export class WorkerProcess implements Program {
     const { node, dice } = this.#process;
     const log = await insist(sim, () => node.open(defineLog(plan, release)));
     if (plan.behaviours.includes("acknowledges-and-kills")) this.#delayReports();
-    for (const group of groupNames) {
+    for (const group of this.#duties.groups) {
       const concurrency = dice.pick([1, 1, 2, 6]);
       journal.groups[group].workers.set(this.#process, { concurrency });
       const worker = log.work(group, (value, run) => this.#handle(group, value, run), {
@@ -58,7 +81,7 @@ export class WorkerProcess implements Program {
         start: { offset: 0 },
         leaseMs: settings.leaseMs,
         timeoutMs: settings.timeoutMs,
-        retry: { attempts: settings.attempts, backoffMs: 100, maxBackoffMs: 300 },
+        retry: this.#duties.retry,
         onGap: group === "audit" ? undefined : (gap) => journal.seeGap(group, gap),
       });
       this.#workers.push(worker);
@@ -135,6 +158,7 @@ export class WorkerProcess implements Program {
     const isFirst = run.attempt === 1;
     facts.isOnFailingMachine = machine.isFailing;
     machine.throwIfFailing();
+    if (this.#duties.isDown(facts.event.key)) throw new Error("the endpoint is down");
     if (behaviour.startsWith("acknowledges")) {
       const acknowledging = run
         .acknowledge((tx) => tx.open(Effects).increment(`${group} ${run.offset}`, 1))

@@ -17,13 +17,13 @@ import {
   Commits,
   defineLog,
   Effects,
-  type GroupFacts,
   inProcess,
   Journal,
   type Stage,
   type Value,
 } from "./journal.ts";
 import { checkLog, checkRestoredLog } from "./log-model.ts";
+import { moveGroup } from "./move.ts";
 import {
   type GroupName,
   groupNames,
@@ -241,27 +241,7 @@ class Story implements WorkloadRun {
     // A move near the end leaves unfinished events on both sides of its position.
     const offsets = [...journal.log.keys()].slice(this.#dice.chance(0.5) ? -20 : 0);
     const [offset = 0] = this.#dice.sample(offsets, 1);
-    const move: GroupFacts["move"] = {
-      offset,
-      calls: 0,
-      firstOffset: Number.POSITIVE_INFINITY,
-      from: sim.now,
-      to: Number.POSITIVE_INFINITY,
-    };
-    journal.groups.replay.move = move;
-    await insist(sim, async () => {
-      sim.trace(`move replay to ${offset}`);
-      move.calls++;
-      const result = await log.consumerGroup("replay").seek({ offset });
-      sim.trace(`the move has done ${JSON.stringify(result)}`);
-      // An earlier call whose answer was lost may have discarded more.
-      if (move.calls === 1) move.result = result;
-    }).catch((error: unknown) => {
-      if (!journal.isRestored || !isMosaikError(error, "NOT_FOUND")) throw error;
-    });
-    // A worker that has not heard of the move starts no assignment that is older than its lease.
-    move.to = sim.now + settings.leaseMs;
-    move.firstOffset = (await insist(sim, () => log.status())).firstOffset;
+    await moveGroup(this.#stage, log, offset);
   }
 
   /** Watches what the retention removes, discards unfinished events, and retries some dead letters. */
