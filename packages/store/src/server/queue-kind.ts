@@ -58,6 +58,7 @@ import {
   stepWriterOf,
   WorkflowExtension,
 } from "../jobs/workflow/operations/workflow-extension.ts";
+import { continueConversion } from "../replay/consumer-groups/operations/cursor-conversion.ts";
 import { GroupExtension } from "../replay/consumer-groups/operations/group-extension.ts";
 import {
   detachGroup,
@@ -139,6 +140,7 @@ export const queueKind: QueueKind = {
 function wake(queue: QueueWrite): void {
   queue.head.wakeAt = 0;
   continueSeek(queue);
+  continueConversion(queue);
   queue.keys.review();
   failOverdueJobs(queue);
   for (const id of queue.dueJobs("delayed", 0)) {

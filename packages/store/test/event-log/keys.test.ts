@@ -179,7 +179,7 @@ describe("the events of one key", () => {
 
 describe("a blocked key", () => {
   it("costs no more with a longer backlog, and holds up no other key", { tags: "slow" }, () => {
-    lowerLimits(logLimits, { heldBytes: 100_000, cursorOffsets: 16, scannedEvents: 50 });
+    lowerLimits(logLimits, { heldBytes: 100_000, scannedEvents: 50 });
     return withLog({}, async (log, cluster, node) => {
       const seen: number[] = [];
       const fix = failAtFirst(log, seen);
@@ -214,22 +214,26 @@ describe("a blocked key", () => {
 
   it.each([
     { limits: { cursors: 3 }, nextOffset: 8 },
-    { limits: { cursorOffsets: 1, cursorOverflows: 2 }, nextOffset: 12 },
-  ])("stops the group only at the limits $limits", { tags: "slow" }, ({ limits, nextOffset }) => {
-    lowerLimits(logLimits, limits);
-    return withLog({}, async (log, cluster) => {
-      let isDown = true;
-      log.work("g", () => isDown && Promise.reject(new Error("down")), steadily);
-      await append(log, range(0, 40), (value) => `${value % 5}`);
-      await cluster.sleep(2_000);
-      expect(await log.consumerGroup("g").status()).toMatchObject({ lag: 40, nextOffset });
-      isDown = false;
-      await untilDone(log, cluster);
-    });
-  });
+    { limits: { cursorOffsets: 1, cursorOverflows: 2, pageRuns: 1 }, nextOffset: 40 },
+  ])(
+    "lets the group come to $nextOffset with $limits",
+    { tags: "slow" },
+    ({ limits, nextOffset }) => {
+      lowerLimits(logLimits, limits);
+      return withLog({}, async (log, cluster) => {
+        let isDown = true;
+        log.work("g", () => isDown && Promise.reject(new Error("down")), steadily);
+        await append(log, range(0, 40), (value) => `${value % 5}`);
+        await cluster.sleep(2_000);
+        expect(await log.consumerGroup("g").status()).toMatchObject({ lag: 40, nextOffset });
+        isDown = false;
+        await untilDone(log, cluster);
+      });
+    },
+  );
 
   it("lets its waiting events be discarded, skipped and moved back over", () => {
-    lowerLimits(logLimits, { cursorOffsets: 4, scannedEvents: 8 });
+    lowerLimits(logLimits, { pageRuns: 1, scannedEvents: 8 });
     return withLog({}, async (log, cluster) => {
       const seen: number[] = [];
       const fix = failAtFirst(log, seen);
@@ -282,7 +286,6 @@ describe("a blocked key that the retention overtakes", () => {
   );
 
   it("goes on after all of its waiting events were discarded", { tags: "slow" }, () => {
-    lowerLimits(logLimits, { cursorOffsets: 4 });
     return withLog({ retain }, async (log, cluster) => {
       const seen: number[] = [];
       const fix = failAtFirst(log, seen);

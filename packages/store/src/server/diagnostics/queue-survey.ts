@@ -162,7 +162,7 @@ export class QueueSurvey implements Disposable {
     const declined = isDeclining ? queue.counts.declined : 0;
     const isAtRisk = (group?.retentionUsed ?? 0) >= retentionUsedWarning;
     const { machine } = this.#node;
-    const context = { table: (ref: CollectionRef) => machine.view(ref) };
+    const context = { level: machine.level, table: (ref: CollectionRef) => machine.view(ref) };
     const isOutOfRoom = group?.running === 0 && waitsForRoom(head, machine.quota, context);
     const isIdle = group?.running === 0 && queue.workers > 0 && queue.mode !== "paused";
     const isAtLimit = isIdle && waitedMs >= queueUnservedMs && isHeldAtLimit(head, context);

@@ -63,9 +63,10 @@ import {
 } from "../../event-log/operations/log-layout.ts";
 import { settingsOfEvent } from "./event-settings.ts";
 import {
-  isAtCursorLimit,
   type KeyCursor,
   KeyCursors,
+  pagedLevel,
+  reachedCursorLimit,
   readFirstWaiting,
   sizeOf,
   startOf,
@@ -124,17 +125,24 @@ export function waitsForRoom(
 }
 
 /** Whether a queue is a consumer group that would dispatch another event, given a free slot and enough room. */
-export function hasEventsToTake({ feed }: QueueHead, context: Pick<ReadContext, "table">): boolean {
+export function hasEventsToTake(
+  { feed }: QueueHead,
+  context: Pick<ReadContext, "level" | "table">,
+): boolean {
   if (feed === null || feed.heldBytes >= logLimits.heldBytes) return false;
   if (feed.cursors.ready > 0) return true;
-  return !isAtCursorLimit(feed.cursors) && feed.cursor < readLogHead(context.table(feed.log)).next;
+  if (reachedCursorLimit(feed.cursors, context) !== undefined) return false;
+  return feed.cursor < readLogHead(context.table(feed.log)).next;
 }
 
 /** Whether a queue is a consumer group that leaves events in its log because too many others wait, and not for lack of slots. */
-export function isHeldAtLimit({ feed }: QueueHead, context: Pick<ReadContext, "table">): boolean {
+export function isHeldAtLimit(
+  { feed }: QueueHead,
+  context: Pick<ReadContext, "level" | "table">,
+): boolean {
   if (feed === null || feed.cursor >= readLogHead(context.table(feed.log)).next) return false;
   if (feed.heldBytes >= logLimits.heldBytes) return true;
-  return isAtCursorLimit(feed.cursors) && feed.cursors.ready === 0;
+  return reachedCursorLimit(feed.cursors, context) !== undefined && feed.cursors.ready === 0;
 }
 
 /** Whether a cursor waits for the key of a running event. */
@@ -232,8 +240,11 @@ export class GroupFeed {
 
   /** Whether the log has the event at the cursor, and the limits of the cursors let the group take it. */
   get hasNext(): boolean {
-    const { cursor, cursors } = this.#record;
-    return cursor < this.#head.next && !this.isOvertaken && !isAtCursorLimit(cursors);
+    return this.#record.cursor < this.#head.next && !this.isOvertaken && !this.#isAtCursorLimit;
+  }
+
+  get #isAtCursorLimit(): boolean {
+    return reachedCursorLimit(this.#record.cursors, this.#queue.context) !== undefined;
   }
 
   /** Whether the group has room for another event from its log, which would count against this worker's quota. */
@@ -384,12 +395,15 @@ export class GroupFeed {
 
   /**
    * Stores the cursors and deletes the empty ones. If that brings the group below its limit of cursors, the timer
-   * resumes dispatching.
+   * resumes dispatching. The timer also converts the overflow ranges that a lower level has left.
    */
   store(): void {
-    const wasAtLimit = isAtCursorLimit(this.#record.cursors);
+    const wasAtLimit = this.#isAtCursorLimit;
+    const { context } = this.#queue;
     this.cursors.store();
-    if (wasAtLimit && this.hasNext) this.#queue.wakeBy(this.#queue.context.now);
+    if (wasAtLimit && this.hasNext) this.#queue.wakeBy(context.now);
+    if (this.#record.cursors.overflows > 0 && context.level >= pagedLevel)
+      this.#queue.wakeBy(context.now + logLimits.conversionPauseMs);
   }
 
   /**

@@ -10,6 +10,7 @@ import { logLimits } from "../../event-log/operations/limits.ts";
 import { findBlock, readLogHead, timeOfBlock } from "../../event-log/operations/log-layout.ts";
 import { jobIdOf } from "./feed.ts";
 import { consumerGroupStatus, readProgress } from "./group-operations.ts";
+import { countedSeeksLevel, readSeeks } from "./group-seek.ts";
 import { readFirstWaiting } from "./key-cursors.ts";
 
 /** The status of a consumer group, with what tools and health checks need in addition. */
@@ -27,6 +28,8 @@ export interface ConsumerGroupReport extends ConsumerGroupStatus {
   readonly retentionUsed: number;
   /** True if the retention has removed events that it needs, and no worker has been told yet. */
   readonly isOvertaken: boolean;
+  /** How often it has been moved with `seek()`. It is absent below level 3, which counts no seeks. */
+  readonly seeks?: number;
 }
 
 /** No index sorts the pending events by age, so the oldest is looked for among this many in each state. */
@@ -35,7 +38,7 @@ const examinedJobs = 64;
 /** Describes a queue as a consumer group, or returns `undefined` if it is an ordinary queue. */
 export function describeGroup(
   queue: CollectionRef,
-  context: Pick<ReadContext, "now" | "table">,
+  context: Pick<ReadContext, "level" | "now" | "table">,
 ): ConsumerGroupReport | undefined {
   const { now } = context;
   const names = parseGroupName(queue.name);
@@ -66,6 +69,7 @@ export function describeGroup(
     oldestMs: Math.max(0, Math.round(oldestMs)),
     retentionUsed: Math.max(0, ageOf(atRisk) / forMs, backlogBytes / bytes),
     isOvertaken: feed.cursor < head.first || feed.waitingGaps > 0,
+    ...(context.level >= countedSeeksLevel && { seeks: readSeeks(table) }),
   };
 }
 

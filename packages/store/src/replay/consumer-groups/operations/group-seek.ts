@@ -10,14 +10,24 @@
  *    before the group does, the group copies the event again. A log without a retention needs markers too, because a
  *    retention can be set at any time. A marker is deleted once the group has passed its event.
  * 5. The events that wait in the cursors of keys are treated like unfinished jobs.
+ * 6. From level 3 on, a group counts its seeks, so that a tool can tell whether somebody else has moved it.
  *
  * @module
  */
 
 import { MosaikError } from "@mosaik/primitives";
+import { layout } from "@mosaik/primitives/internal";
 import { decodeKey } from "../../../engine/encoding/key-format.ts";
 import type { WriteContext } from "../../../engine/operation.ts";
-import { counterKey, type Key, prefixRange, type Table, take } from "../../../engine/table.ts";
+import {
+  counterKey,
+  type Key,
+  prefixRange,
+  type ReadonlyTable,
+  type Table,
+  take,
+} from "../../../engine/table.ts";
+import { counterLayout } from "../../../items/fields.ts";
 import type { Start } from "../../../items/log-start.ts";
 import { queueLimits } from "../../../jobs/queue/operations/limits.ts";
 import { hasEnded } from "../../../jobs/queue/operations/records/job-record.ts";
@@ -30,6 +40,15 @@ import type { SeekResult } from "../group-api.ts";
 import { rewindMarkers, updateGroup } from "./feed.ts";
 import { feedOf } from "./group-extension.ts";
 import { endOf, type KeyCursors } from "./key-cursors.ts";
+
+/** The level from which a group counts its seeks. */
+export const countedSeeksLevel = 3;
+
+/** How many seeks a group has counted. */
+export function readSeeks(table: ReadonlyTable): number {
+  const entry = table.get(queueKeys.seeks);
+  return entry === undefined ? 0 : layout.decode(counterLayout, entry.value);
+}
 
 /** Moves the cursor of a group, and begins to remove jobs. @throws `NOT_FOUND` if there is no such group or offset. */
 export function beginSeek(table: Table, context: WriteContext, start: Start): SeekResult {
@@ -51,6 +70,8 @@ export function beginSeek(table: Table, context: WriteContext, start: Start): Se
     const fromOffset = Math.max(to, head.first);
     feed.cursor = to;
     feed.missed = 0;
+    if (context.level >= countedSeeksLevel)
+      table.put(queueKeys.seeks, layout.encode(counterLayout, readSeeks(table) + 1));
     // An earlier seek may be unfinished, so this seek takes over its remaining work.
     feed.seek = {
       fromOffset: Math.min(fromOffset, feed.seek?.fromOffset ?? fromOffset),

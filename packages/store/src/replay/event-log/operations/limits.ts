@@ -36,11 +36,24 @@ export const logLimits = {
   /** The most events of one key that are dispatched together, and the bytes of values at which such a batch is full. */
   keyBatchEvents: 256,
   keyBatchBytes: (256 * KiB) as number,
-  /** The most offsets that the cursor of a key lists. Its further events have to be found by a scan. */
-  cursorOffsets: 512,
-  /** A group takes no further event while this many keys have a cursor, or this many of those need a scan. */
+  /** A group takes no further event while this many keys have a cursor. */
   cursors: 16_384,
+  /** The runs of consecutive offsets in a page of a cursor. Each change of a cursor rewrites about two pages of them. */
+  pageRuns: 64,
+  /** A cursor with this many events is in the index of long cursors. Healthy keys mostly have fewer, and pay nothing for it. */
+  longCursorEvents: 16,
+  /** The most cursors that a search for the longest examines in that index, and the most that it examines outside it. */
+  examinedCursors: 1_024,
+  /**
+   * Below level 3, the most offsets that a cursor lists. Its further events have to be found by a scan, and a group takes
+   * no further event while `cursorOverflows` cursors need one.
+   */
+  cursorOffsets: 512,
   cursorOverflows: 64,
+  /** The bytes of events after which a listing of a key's events ends such a scan. */
+  listingScanBytes: (1_024 * KiB) as number,
+  /** The pause between two writes that convert the cursors of lower levels, in milliseconds. */
+  conversionPauseMs: 100,
   /**
    * The most events that one write adds to cursors because their keys are in use, and the most that it scans in
    * overflow ranges.

@@ -47,8 +47,9 @@
  * | `z` worker | nothing: the index of healthy workers |
  * | `l` lease id | the number of the worker that holds the lease |
  * | `r` time, token | nothing: a run that has started by then, while it counts against the rate limit |
+ * | `hm` | how often a consumer group has been moved; see consumer-groups/operations/group-seek.ts |
  * | `B` offset | marks an event that a consumer group will take again after a seek; see consumer-groups/operations/group-seek.ts |
- * | `p`, `q`, `O` or `N`, … | the events that wait for their keys; see consumer-groups/operations/key-cursors.ts |
+ * | `p`, `q`, `O`, `N`, `[`, `]` or `hc`, … | the events that wait for their keys; see consumer-groups/operations/key-cursors.ts |
  * | `t` | nothing: it expires when the queue next has something to do |
  *
  * @module
@@ -97,9 +98,13 @@ export const queueKeys = {
   readyKey: "T",
   keyStarts: "R",
   review: "L",
+  seeks: "hm",
   rewindMarker: "B",
   cursor: "p",
   cursorStart: "q",
+  cursorPage: "[",
+  longCursor: "]",
+  cursorConversion: "hc",
   readyCursor: "O",
   discardedEvent: "N",
   timer: "t",
