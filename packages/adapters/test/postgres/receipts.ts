@@ -6,7 +6,7 @@ export async function countReceipts(
   { data: { client } }: { readonly data: Keyspace },
   target: { readonly name: string; readonly space?: string | undefined },
 ): Promise<number> {
-  const space = await client.locate(target);
+  const space = await client.locate({ name: target.name, space: target.space ?? "default" });
   const map = receiptMapOf({ name: target.name, space }).createHandle(client);
   let count = 0;
   for await (const rows of map.values()) if (rows.length > 0) count++;

@@ -111,8 +111,12 @@ test("an operator neither changes mosaik's own collections nor holds locks", () 
   withDataNode(async ({ client }) => {
     const operator = await client("operate:node");
     const run = (one: Call) => missing(operator.data.client.run(one));
-    expect(await run(call(locksCollection, dropCollection, null))).toBe("keep:data");
-    expect(await run(call(leasesCollection, dropCollection, null))).toBe("keep:data");
+    expect(await run(call({ ...locksCollection, space: "default" }, dropCollection, null))).toBe(
+      "keep:data",
+    );
+    expect(await run(call({ ...leasesCollection, space: "default" }, dropCollection, null))).toBe(
+      "keep:data",
+    );
     expect(await missing(operator.lock("invoice"))).toBe("hold:lock:invoice");
   }));
 
@@ -178,7 +182,7 @@ describe("a node that may only read a map", () => {
       expect(attempts).toBe(4);
       const collections = [{ name: "prices", spans: [["", null] as const] }];
       const reserving = node.data.client.run(
-        call(inventoryCollection, reserveKeys, { id: 1, collections }),
+        call({ ...inventoryCollection, space: "default" }, reserveKeys, { id: 1, collections }),
       );
       expect(await missing(reserving)).toBe("write:collection:prices");
     }));
@@ -391,7 +395,7 @@ describe("a schedule", () => {
       const { data } = await client("manage:queue:prices", "hold:schedule:*");
       const storeFor = (queue: CollectionRef) =>
         data.client.run(
-          call(schedulesCollection, storeSchedule, {
+          call({ ...schedulesCollection, space: "default" }, storeSchedule, {
             terms: { name: "sneak", times: "* * * * *", timeZone: "UTC", missed: "once" },
             job: { queue, value: Uint8Array.of(1), priority: 0, overlap: "skip" },
             known: null,
@@ -405,7 +409,9 @@ describe("a schedule", () => {
     withDataNode(async ({ client }) => {
       const node = await client("hold:schedule:tick", "list:data");
       const get = (key: string) =>
-        missing(node.data.client.run(call(schedulesCollection, getEntry, key)));
+        missing(
+          node.data.client.run(call({ ...schedulesCollection, space: "default" }, getEntry, key)),
+        );
       expect(await get(`r${scheduleId("", "ticks")}`)).toBe("keep:data");
       expect(await get(`a${scheduleId("emails", "tick")}`)).toBe("keep:data");
       expect(await missing(node.schedule.delete("other"))).toBe("hold:schedule:other");
@@ -421,9 +427,11 @@ describe("a lease", () => {
         const { lease } = await db.lock("invoice");
         const { data } = await client("*");
         const calls = [
-          call(leasesCollection, renewLeases, { holder: holderOf(lease.id) }),
-          call(leasesCollection, releaseLease, lease.id),
-          call(leasesCollection, abandonLease, lease.id),
+          call({ ...leasesCollection, space: "default" }, renewLeases, {
+            holder: holderOf(lease.id),
+          }),
+          call({ ...leasesCollection, space: "default" }, releaseLease, lease.id),
+          call({ ...leasesCollection, space: "default" }, abandonLease, lease.id),
           lease.check,
         ];
         for (const stolen of calls) {
@@ -580,9 +588,9 @@ test("no client can take the name of one of mosaik's own collections", () =>
       { ...locksCollection, codec: "other" },
       { ...leasesCollection, name: locksCollection.name },
     ]) {
-      await expect(node.data.client.run(call(other, createCollection, null))).rejects.toThrow(
-        "reserved",
-      );
+      await expect(
+        node.data.client.run(call({ ...other, space: "default" }, createCollection, null)),
+      ).rejects.toThrow("reserved");
     }
     await node.lock("invoice");
   }));

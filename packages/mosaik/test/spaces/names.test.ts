@@ -16,7 +16,10 @@ const InEvents = defineMap("coupons", { schema, space });
 
 /** What the default space stores about names. */
 async function recordsIn(node: TestNode): Promise<string[]> {
-  const listing = call(namesCollection, listNames, { list: "entries", after: "" });
+  const listing = call({ ...namesCollection, space: "default" }, listNames, {
+    list: "entries",
+    after: "",
+  });
   const names = await node.data.client.run(listing);
   return names.map(({ name, recorded }) => `${name} in ${recorded}`);
 }
@@ -134,7 +137,7 @@ describe("an election without a candidate", () => {
     });
     expect(await leading.catch((reason: unknown) => reason)).toBe("done");
     const subject = { sort: "election", name: "importer" } as const;
-    return node.data.client.spaceOf({ name: "", subject, ...options });
+    return node.data.client.spaceOf({ name: "", subject, space: "default", ...options });
   }
 
   test("stays in its space", { tags: "slow" }, async () => {

@@ -16,7 +16,7 @@ import {
   renewLeasesSignature,
   termsPrefix,
 } from "../engine/lock/lease-operations.ts";
-import { type Call, call } from "../engine/operation.ts";
+import { type Call, type CollectionRef, call, type EngineCall } from "../engine/operation.ts";
 import type { Written } from "../engine/requests.ts";
 import { remoteRead, remoteWrite } from "../engine/signature.ts";
 
@@ -25,6 +25,11 @@ const renewLeases = remoteWrite(renewLeasesSignature);
 const releaseLease = remoteWrite(releaseLeaseSignature);
 const abandonLease = remoteWrite(abandonLeaseSignature);
 const checkLease = remoteRead(checkLeaseSignature);
+
+/** The terms on which a client asks for a lease. */
+export interface LeaseRequest extends LeaseTerms {
+  readonly collection: CollectionRef;
+}
 
 /** A lease that this node holds, and renews until it is released or lost. */
 export interface Lease {
@@ -57,9 +62,9 @@ export interface LeaseHost {
   /** Waits for a data node, and returns a version from before this run of the node was granted any lease. */
   firstVersion(): Promise<number>;
   /** Writes in a session of its own, so that grants and releases never wait behind the application's writes. */
-  write(calls: readonly Call[]): Promise<Written>;
+  write(calls: readonly EngineCall[]): Promise<Written>;
   /** Writes in a further session, so that a renewal never waits behind a burst of grants either. */
-  writeRenewal(renewal: Call): Promise<Written>;
+  writeRenewal(renewal: EngineCall): Promise<Written>;
   /** Why the data nodes are not answering. */
   explain(): MosaikError;
   /** Called when a lease begins, so that the client keeps its connection alive. */
@@ -88,7 +93,7 @@ export class Leases {
   /** The same leases by their duration. Each set is in the order in which its leases are granted and run out. */
   readonly #byDuration = new Map<number, Set<HeldLease>>();
   /** Releases that have failed. They must be repeated, or the renewals would keep their leases for ever. */
-  readonly #failedReleases: Call[] = [];
+  readonly #failedReleases: EngineCall[] = [];
   #holder: HolderState;
   #lastNumber = 0;
   /** The renewal for which refused grants are waiting. */
@@ -122,8 +127,8 @@ export class Leases {
    * @throws as every write. No lease is left behind.
    */
   async grant<Output>(
-    terms: LeaseTerms,
-    use: (id: string) => Call<Output>,
+    terms: LeaseRequest,
+    use: (id: string) => EngineCall<Output>,
   ): Promise<{ readonly lease: Lease; readonly output: Output }> {
     const seen = await this.#host.firstVersion();
     const id = termsPrefix(this.#holder.id, terms) + (++this.#lastNumber).toString(36);
@@ -203,7 +208,7 @@ export class Leases {
     this.#timerMs = Number.POSITIVE_INFINITY;
   }
 
-  readonly #end = (lease: HeldLease, release: Call): Promise<void> => {
+  readonly #end = (lease: HeldLease, release: EngineCall): Promise<void> => {
     this.#remove(lease);
     return this.#release(release);
   };
@@ -216,7 +221,7 @@ export class Leases {
     lease.lose(`it could not be renewed in time: ${why}`, cause);
   };
 
-  async #release(release: Call): Promise<void> {
+  async #release(release: EngineCall): Promise<void> {
     await this.#host.write([release]).catch(() => this.#failedReleases.push(release));
   }
 
@@ -286,16 +291,16 @@ class HeldLease implements Lease {
   readonly #holder: HolderState;
   readonly #clock: Clock;
   readonly #askedMs: number;
-  readonly #giveBack: (lease: HeldLease, release: Call) => Promise<void>;
+  readonly #giveBack: (lease: HeldLease, release: EngineCall) => Promise<void>;
   readonly #expire: (lease: HeldLease) => void;
   readonly #controller = new AbortController();
   #releasing: Promise<void> | undefined;
 
   constructor(
-    { id, collection, key, leaseMs }: LeaseTerms & LeaseRef,
+    { id, collection, key, leaseMs }: LeaseRequest & LeaseRef,
     holder: HolderState,
     clock: Clock,
-    giveBack: (lease: HeldLease, release: Call) => Promise<void>,
+    giveBack: (lease: HeldLease, release: EngineCall) => Promise<void>,
     expire: (lease: HeldLease) => void,
   ) {
     this.id = id;

@@ -4,7 +4,7 @@ import type { ServiceContext } from "@mosaik/transport";
 import { reservationLimits, reservationMs } from "../config.ts";
 import { inventoryCollection } from "../engine/common-operations.ts";
 import type { CollectionKeys } from "../engine/head.ts";
-import { type Call, call } from "../engine/operation.ts";
+import { call, type EngineCall } from "../engine/operation.ts";
 import type { Written } from "../engine/requests.ts";
 import { afterAllKeys } from "../engine/table.ts";
 import { endReservation, reserveKeys } from "../engine/transaction/reservation-operations.ts";
@@ -15,11 +15,11 @@ export interface HeldReservation extends Disposable {
    * Ends the reservation and makes a write in one step. The write overtakes the other writes of
    * this client, which may be waiting for this very reservation.
    */
-  commit(calls: readonly Call[], signal: AbortSignal | undefined): Promise<Written>;
+  commit(calls: readonly EngineCall[], signal: AbortSignal | undefined): Promise<Written>;
 }
 
 /** Makes a write on a session that never waits for a reservation. */
-type UrgentWrite = (calls: readonly Call[], signal?: AbortSignal) => Promise<Written>;
+type UrgentWrite = (calls: readonly EngineCall[], signal?: AbortSignal) => Promise<Written>;
 
 /** The client's side of reservations. `engine/reservations.ts` has their rules. */
 export class Reserver {

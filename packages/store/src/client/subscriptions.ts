@@ -1,6 +1,6 @@
 import { MosaikError } from "@mosaik/primitives";
 import { watchesMax } from "../config.ts";
-import type { CollectionRef } from "../engine/operation.ts";
+import type { EngineRef } from "../engine/operation.ts";
 import { decodeFailure } from "../engine/requests.ts";
 import { moveNoticeOf } from "../engine/spaces/subject-location.ts";
 import type { Key } from "../engine/table.ts";
@@ -41,7 +41,7 @@ export interface SubscribeOptions {
 export type Referral = (refusal: MosaikError, after: number | undefined) => void;
 
 interface CollectionSubscription {
-  readonly collection: CollectionRef;
+  readonly collection: EngineRef;
   readonly prefix: Key;
   readonly listener: ChangeListener;
   readonly referred: Referral;
@@ -82,7 +82,7 @@ export class Subscriptions {
 
   /** @throws `OVERLOADED` if the client has too many subscriptions. */
   add(
-    collection: CollectionRef,
+    collection: EngineRef,
     { prefix = "", after, isReferred }: SubscribeOptions,
     listener: ChangeListener,
     referred: Referral,
@@ -191,7 +191,7 @@ export class Subscriptions {
   }
 
   /** Ends the subscriptions to the collections that `isAffected` selects, as if the data node had referred them. */
-  refer(referral: MosaikError, isAffected: (collection: CollectionRef) => boolean): void {
+  refer(referral: MosaikError, isAffected: (collection: EngineRef) => boolean): void {
     for (const subscription of [...this.#all])
       if (isAffected(subscription.collection)) this.#end(subscription, referral);
   }
@@ -207,7 +207,7 @@ export class Subscriptions {
   }
 
   /** Ends the subscriptions to the collections that `isAffected` selects. */
-  fail(error: MosaikError, isAffected: (collection: CollectionRef) => boolean): void {
+  fail(error: MosaikError, isAffected: (collection: EngineRef) => boolean): void {
     for (const subscription of [...this.#all]) {
       if (!this.#all.has(subscription) || !isAffected(subscription.collection)) continue;
       this.#remove(subscription);

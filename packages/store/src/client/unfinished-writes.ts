@@ -1,4 +1,4 @@
-import type { Call } from "../engine/operation.ts";
+import type { Call, EngineCall } from "../engine/operation.ts";
 import { afterAllKeys, type Key, type Range } from "../engine/table.ts";
 
 // Reads do not pass through the log, so they would overtake the writes that their node has made before them. A read
@@ -216,14 +216,14 @@ export interface EarlierWrites {
 export type MissedWrites = (call: Call) => Promise<unknown> | undefined;
 
 /** Whether a write may change what a read returns. */
-export function concerns(write: Call, read: Call): boolean {
+export function concerns(write: EngineCall, read: EngineCall): boolean {
   const { name } = read.collection;
   if (write.collection.name !== name) return write.alongside?.name === name;
   const keys = write.operation.keysOf?.(write.input);
   return keys?.length !== 0 && overlaps(keys, scopeOf(read));
 }
 
-function scopeOf({ operation, input }: Call): Scope {
+function scopeOf({ operation, input }: EngineCall): Scope {
   return operation.keysOf?.(input) ?? operation.rangeOf?.(input);
 }
 

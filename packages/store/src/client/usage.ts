@@ -1,6 +1,6 @@
 import { flowsMax } from "../config.ts";
-import type { Call, CollectionRef } from "../engine/operation.ts";
-import type { Placed } from "../engine/spaces/names.ts";
+import type { EngineCall, EngineRef } from "../engine/operation.ts";
+import { defaultSpace, type Routed } from "../engine/spaces/names.ts";
 import type { ClientFlow, ClientReport, ReportedRecorder } from "./client-section.ts";
 
 type UsageCounters = {
@@ -26,7 +26,7 @@ export class Usage {
   }
 
   /** Counts a write that was applied, and the jobs and events that its calls have added. */
-  wrote(calls: readonly Call[]): void {
+  wrote(calls: readonly EngineCall[]): void {
     this.#writes += 1;
     for (const { collection, operation, input } of calls) {
       if (operation.access === "write" && operation.countAdded !== undefined)
@@ -35,7 +35,7 @@ export class Usage {
   }
 
   /** The counters of a queue or an event log. Keep them only while they count a worker, since others may be forgotten. */
-  of({ name, kind, space }: Pick<CollectionRef, "name" | "kind" | "space">): UsageCounters {
+  of({ name, kind, space }: Pick<EngineRef, "name" | "kind" | "space">): UsageCounters {
     const known = this.#flows.get(name);
     if (known !== undefined) return known;
     const counters: UsageCounters = {
@@ -59,7 +59,7 @@ export class Usage {
   }
 
   /** Counts a worker of a queue, until the result is disposed of. */
-  addWorker(queue: CollectionRef): Disposable {
+  addWorker(queue: EngineRef): Disposable {
     const counters = this.of(queue);
     counters.started += 1;
     let isCounted = true;
@@ -89,14 +89,16 @@ export class Usage {
 
   /** A copy of the counters, and the state of the recorders. */
   report(
-    spaceOf: (collection: Placed) => string,
+    spaceOf: (collection: Routed) => string,
   ): Pick<ClientReport, "reads" | "writes" | "flows" | "recorders" | "failingSchedules"> {
-    const flows = [...this.#flows].map(([name, { started, space, ...counters }]) => ({
-      name,
-      ...counters,
-      ...(started > counters.workers && { unregistered: started - counters.workers }),
-      space: spaceOf({ name, space }),
-    }));
+    const flows = [...this.#flows].map(
+      ([name, { started, space = defaultSpace, ...counters }]) => ({
+        name,
+        ...counters,
+        ...(started > counters.workers && { unregistered: started - counters.workers }),
+        space: spaceOf({ name, space }),
+      }),
+    );
     const recorders = [...this.#recorders].map((describe) => describe());
     const failingSchedules = [...this.#scheduleFailures].map(([name, failures]) => ({
       name,

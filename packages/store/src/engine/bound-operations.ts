@@ -11,9 +11,9 @@ import {
 } from "./bounds.ts";
 import {
   type AnyOperation,
-  type CollectionRef,
   defineRead,
   defineWrite,
+  type EngineRef,
   noInput,
   type ReadOperation,
   type WriteOperation,
@@ -94,7 +94,7 @@ const configureBounds: WriteOperation<Bounds, void> = defineWrite({
 /** The operations of every kind that has bounds. */
 export const boundWrites: readonly AnyOperation[] = [raiseBounds, configureBounds];
 
-function checkBounds(collection: CollectionRef, bounds: Bounds): void {
+function checkBounds(collection: EngineRef, bounds: Bounds): void {
   if (isConsumerGroup(collection)) {
     const message =
       "it is a consumer group, which keeps its dead letters until somebody discards them, so nothing was configured; configure its log instead";

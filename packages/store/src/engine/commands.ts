@@ -1,7 +1,7 @@
 import { type Layout, layout } from "@mosaik/primitives/internal";
 import { type FrameFailure, frameFailureLayout, frameLayout, type WriteFrame } from "./frames.ts";
 import type { Capacity } from "./head.ts";
-import { type CollectionRef, collectionLayout, keyLayout, type WriteLimits } from "./operation.ts";
+import { collectionLayout, type EngineRef, keyLayout, type WriteLimits } from "./operation.ts";
 import { withoutWording } from "./requests.ts";
 import { type RecordsChange, recordsChangeFields } from "./spaces/records.ts";
 import type { Key } from "./table.ts";
@@ -25,7 +25,7 @@ export interface ReplacedState {
 
 /** A lock, with the duration for which its holder may rely on it without hearing of a restore. */
 export interface LongLock {
-  readonly collection: CollectionRef;
+  readonly collection: EngineRef;
   readonly key: Key;
   readonly leaseMs: number;
 }

@@ -6,8 +6,8 @@ import { commonOperations } from "./common-operations.ts";
 import { firstLevel, type Head } from "./head.ts";
 import {
   type AnyOperation,
-  type Call,
-  type CollectionRef,
+  type EngineCall,
+  type EngineRef,
   invalidInput,
   type Kind,
   type ReadContext,
@@ -64,7 +64,7 @@ export class Registry {
   }
 
   /** @throws `UNSUPPORTED` for an unknown kind; `INVALID_VALUE` for a name or a codec that it cannot have. */
-  kindOf({ name, kind: kindName, codec }: CollectionRef): Kind {
+  kindOf({ name, kind: kindName, codec }: EngineRef): Kind {
     const kind = this.kindNamed(kindName);
     if (name.length === 0 || Math.max(name.length, codec.length) > collectionNameMax) {
       const message = `its name must have 1 to ${collectionNameMax} characters, and its codec no more`;
@@ -104,7 +104,7 @@ export class Registry {
   }
 
   /** Whether a call runs to its end once it has begun, even if its write then exceeds the budget. */
-  boundsOwnWork({ collection, operation }: Call): boolean {
+  boundsOwnWork({ collection, operation }: EngineCall): boolean {
     if (operation.access === "read" || commonOperations.includes(operation)) return false;
     return (
       operation.allowance === "always" ||
@@ -113,7 +113,7 @@ export class Registry {
   }
 
   /** Reads the input that follows a target. @throws the errors of `operationOf`, and `INVALID_VALUE`. */
-  readCall(target: CallTarget, reader: ByteReader): Call {
+  readCall(target: CallTarget, reader: ByteReader): EngineCall {
     const operation = this.operationOf(target);
     try {
       return { collection: target.collection, operation, input: operation.input.read(reader) };

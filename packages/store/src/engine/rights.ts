@@ -3,9 +3,9 @@ import { decodeUtf8 } from "@mosaik/primitives/internal";
 import type { Grant } from "@mosaik/transport";
 import { reservedPrefix } from "../config.ts";
 import type {
-  Call,
   CollectionAction,
-  CollectionRef,
+  EngineCall,
+  EngineRef,
   Kind,
   NeedScope,
   Requirement,
@@ -36,7 +36,7 @@ export const needToList: Requirement = { anyOf: ["list:data"] };
  * queue or an event log.
  */
 export function need(
-  { name, kind }: Pick<CollectionRef, "name" | "kind">,
+  { name, kind }: Pick<EngineRef, "name" | "kind">,
   first: CollectionAction,
   ...others: readonly CollectionAction[]
 ): Requirement {
@@ -65,12 +65,12 @@ export function need(
 }
 
 /** A queue that is the companion of another collection is a consumer group of that event log. */
-export function isConsumerGroup({ name, kind }: Pick<CollectionRef, "name" | "kind">): boolean {
+export function isConsumerGroup({ name, kind }: Pick<EngineRef, "name" | "kind">): boolean {
   return kind === "queue" && ownerOf(name) !== name;
 }
 
 /** The requirement for learning whether a collection exists. Every grant for it meets that. */
-export function needToOpen(collection: CollectionRef): Requirement {
+export function needToOpen(collection: EngineRef): Requirement {
   return collection.kind === "queue"
     ? need(collection, "add", "work", "read")
     : need(collection, "read");
@@ -94,7 +94,7 @@ export function textOf(key: Key): string {
 }
 
 /** The requirement for reading or watching a range of a collection's raw entries. */
-export function needToRead(range: Range, collection: CollectionRef, kind: Kind): Requirement {
+export function needToRead(range: Range, collection: EngineRef, kind: Kind): Requirement {
   return kind.needToRead?.(range, collection) ?? need(collection, "read");
 }
 
@@ -103,7 +103,7 @@ export function needToRead(range: Range, collection: CollectionRef, kind: Kind):
  * allow a call.
  */
 export function needsOfCall(
-  { collection, operation, input }: Call,
+  { collection, operation, input }: EngineCall,
   registry: Omit<NeedScope, "collection">,
 ): readonly Requirement[] {
   const { needs } = operation;

@@ -2,7 +2,7 @@ import { MosaikError } from "@mosaik/primitives";
 import { formatBytes } from "@mosaik/primitives/internal";
 import { choreWorkPerWrite, reservedPrefix } from "../config.ts";
 import { limitIn } from "./bounds.ts";
-import type { Allowance, Call, CollectionRef, WriteContext } from "./operation.ts";
+import type { Allowance, EngineCall, EngineRef, WriteContext } from "./operation.ts";
 import { type Quota, reserveAbove } from "./quota.ts";
 import type { Store } from "./store.ts";
 import { isOverLimit, type StoredCollection } from "./stored-collection.ts";
@@ -24,7 +24,7 @@ const tradedReserveShare = 0.25;
  */
 export class SizeCheck {
   /** The collection that an error of {@link finish} is about. */
-  subject: CollectionRef | undefined;
+  subject: EngineRef | undefined;
   readonly #store: Store;
   readonly #quota: Quota;
   readonly #context: WriteContext;
@@ -41,9 +41,9 @@ export class SizeCheck {
   /** By how many bytes the calls with the allowance `quota` have grown the content. */
   #contentGrowth = 0;
   /** The collections with a limit that the write has used, by name. */
-  #limited: Map<string, { readonly call: Call; readonly before: Size }> | undefined;
+  #limited: Map<string, { readonly call: EngineCall; readonly before: Size }> | undefined;
   /** The collection that has grown last. */
-  #grown: CollectionRef | undefined;
+  #grown: EngineRef | undefined;
 
   constructor(store: Store, quota: Quota, context: WriteContext) {
     this.#store = store;
@@ -52,7 +52,7 @@ export class SizeCheck {
   }
 
   /** Carries out a call of the write, and returns its output. */
-  run(call: Call): unknown {
+  run(call: EngineCall): unknown {
     const { collection, operation } = call;
     if (operation.access === "read") return this.#context.call(call);
     const { allowance } = operation;
@@ -148,7 +148,7 @@ export class SizeCheck {
  * Whether a call belongs to a running job or a held lease, which no ticket may stop. Setting a TTL does not: a client
  * could turn the room for it into a larger value, again and again.
  */
-function isRunningWork(allowance: Allowance, { name, kind }: CollectionRef): boolean {
+function isRunningWork(allowance: Allowance, { name, kind }: EngineRef): boolean {
   return allowance === "always" && (kind === "queue" || name.startsWith(reservedPrefix));
 }
 

@@ -8,7 +8,7 @@ import { ChangeLog, type LoggedChange } from "./change-log.ts";
 import type { Engine } from "./engine.ts";
 import { enginePrefixes, indexMark } from "./indexes.ts";
 import { CollectionInventory } from "./inventory.ts";
-import type { CollectionInfo, CollectionRef, InventoryQuery } from "./operation.ts";
+import type { CollectionInfo, EngineRef, InventoryQuery } from "./operation.ts";
 import {
   type AgeIndex,
   emptyCollection,
@@ -141,7 +141,7 @@ export class Store {
   }
 
   /** Whether a collection exists with exactly this name, kind and codec. */
-  has({ name, kind, codec }: CollectionRef): boolean {
+  has({ name, kind, codec }: EngineRef): boolean {
     const stored = this.inventory.peek(name);
     return stored?.kind === kind && stored.codec === codec;
   }
@@ -158,23 +158,23 @@ export class Store {
    *
    * @throws `INCOMPATIBLE` if it is of another kind or has another codec.
    */
-  find(ref: CollectionRef): StoredCollection | undefined {
+  find(ref: EngineRef): StoredCollection | undefined {
     return checkMatch(ref, this.inventory.open(ref.name));
   }
 
   /** Like {@link find}, but only for reading. The result is valid until the next write. */
-  peek(ref: CollectionRef): StoredCollection | undefined {
+  peek(ref: EngineRef): StoredCollection | undefined {
     return checkMatch(ref, this.inventory.peek(ref.name));
   }
 
   /** The bounds of a collection, or `undefined` if no definition has created it. */
-  boundsOf(ref: CollectionRef): StoredBounds | undefined {
+  boundsOf(ref: EngineRef): StoredBounds | undefined {
     const { bounds, configured = [] } = this.peek(ref) ?? {};
     return bounds && { bounds, configured };
   }
 
   /** The collection with a name, which is created if it does not exist. It gets the bounds of `ref` only if it has none yet. */
-  create(ref: CollectionRef): StoredCollection {
+  create(ref: EngineRef): StoredCollection {
     let collection = this.find(ref);
     if (collection === undefined) {
       this.#moves.checkNew?.(ref.name);
@@ -187,7 +187,7 @@ export class Store {
 
   /** Creates a collection that continues another: one that was cleared, or that is moved here from another space. */
   recreate(
-    former: CollectionRef & Pick<StoredCollection, "configured" | "affinities">,
+    former: EngineRef & Pick<StoredCollection, "configured" | "affinities">,
   ): StoredCollection {
     const { configured, affinities } = former;
     // Its name is not new, so it needs no check.
@@ -210,7 +210,7 @@ export class Store {
     }
   }
 
-  #add(ref: CollectionRef): StoredCollection {
+  #add(ref: EngineRef): StoredCollection {
     this.budget.add(costs.collection);
     const collection = emptyCollection(ref, ++this.inventory.totals.lastId);
     this.inventory.add(collection);
@@ -555,7 +555,7 @@ export class Store {
 }
 
 function checkMatch(
-  { kind, codec }: CollectionRef,
+  { kind, codec }: EngineRef,
   stored: StoredCollection | undefined,
 ): StoredCollection | undefined {
   if (stored === undefined || (stored.kind === kind && stored.codec === codec)) return stored;

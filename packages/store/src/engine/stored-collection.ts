@@ -1,12 +1,12 @@
 import type { BoundName, Bounds, CollectionLimit } from "./bounds.ts";
-import type { CollectionRef } from "./operation.ts";
+import type { EngineRef } from "./operation.ts";
 import { counterKey, type Key } from "./table.ts";
 
 /**
  * A collection in the inventory of the store. Clearing a collection replaces this record with a
  * record that has a new `id`.
  */
-export interface StoredCollection extends CollectionRef {
+export interface StoredCollection extends EngineRef {
   /** The number with which the keys of its entries begin in the engine. */
   readonly id: number;
   readonly prefix: Key;
@@ -50,12 +50,12 @@ export interface AgeIndex {
 }
 
 /** Queues and event logs have an index of their own in the inventory, because data nodes keep examining them. */
-export function isQueueOrLog({ kind }: Pick<CollectionRef, "kind">): boolean {
+export function isQueueOrLog({ kind }: Pick<EngineRef, "kind">): boolean {
   return kind === "queue" || kind === "event-log";
 }
 
 /** The records of a collection in the inventory. They count too, or empty collections could fill a data node. */
-export function inventoryFootprint({ name, kind, codec }: CollectionRef): Footprint {
+export function inventoryFootprint({ name, kind, codec }: EngineRef): Footprint {
   const records = isQueueOrLog({ kind }) ? 3 : 2;
   return { records, recordBytes: records * name.length + codec.length };
 }
@@ -63,7 +63,7 @@ export function inventoryFootprint({ name, kind, codec }: CollectionRef): Footpr
 const nothing: readonly never[] = [];
 
 /** The record of a new collection without bounds. */
-export function emptyCollection(ref: CollectionRef, id: number): StoredCollection {
+export function emptyCollection(ref: EngineRef, id: number): StoredCollection {
   const { name, kind, codec } = ref;
   const { records, recordBytes } = inventoryFootprint(ref);
   return {

@@ -4,7 +4,7 @@ import { costs, expiredStepsMax } from "../config.ts";
 import { type BoundName, boundOf } from "./bounds.ts";
 import { Budget, costOfBytes } from "./budget.ts";
 import { type LoggedChange, outdated } from "./change-log.ts";
-import type { CollectionRef } from "./operation.ts";
+import type { EngineRef } from "./operation.ts";
 import type { ReadPoint } from "./requests.ts";
 import type { Store } from "./store.ts";
 import type { StoredCollection } from "./stored-collection.ts";
@@ -46,7 +46,7 @@ export class TableView implements ReadonlyTable {
   /** @throws `CONFLICT` if the version cannot be reconstructed any more. The methods may throw it too. */
   constructor(
     store: Store,
-    ref: CollectionRef,
+    ref: EngineRef,
     { version, committedAt, readAt }: ReadPoint,
     budget: Budget = new Budget(),
   ) {
@@ -169,12 +169,12 @@ export class TableView implements ReadonlyTable {
 export class WritableTable implements Table {
   readonly isLeaving: boolean;
   readonly #store: Store;
-  readonly #ref: CollectionRef;
+  readonly #ref: EngineRef;
   readonly #version: number;
   readonly #now: number;
 
   /** @throws `INCOMPATIBLE` if the name belongs to a collection of another kind or codec. */
-  constructor(store: Store, ref: CollectionRef, version: number, now: number, isLeaving = false) {
+  constructor(store: Store, ref: EngineRef, version: number, now: number, isLeaving = false) {
     store.find(ref);
     this.isLeaving = isLeaving;
     this.#store = store;

@@ -3,10 +3,10 @@ import { reservedPrefix, spareBytes, spareTicketShare } from "../config.ts";
 import type { StoredBounds } from "./bounds.ts";
 import type { Head } from "./head.ts";
 import type {
-  Call,
   CollectionInfo,
-  CollectionRef,
   EndedLease,
+  EngineCall,
+  EngineRef,
   InventoryQuery,
   Kind,
   Payer,
@@ -103,11 +103,11 @@ export class Write implements WriteContext, WithMoves {
     return this.#target.store.list(query);
   }
 
-  has(ref: CollectionRef): boolean {
+  has(ref: EngineRef): boolean {
     return this.#target.store.has(ref) && !this.#target.moves.isFrozen(ref.name);
   }
 
-  boundsOf(ref: CollectionRef): StoredBounds | undefined {
+  boundsOf(ref: EngineRef): StoredBounds | undefined {
     return this.#target.store.boundsOf(ref);
   }
 
@@ -176,7 +176,7 @@ export class Write implements WriteContext, WithMoves {
     return ++this.#target.head.version;
   }
 
-  table(ref: CollectionRef, use?: "glance"): Table {
+  table(ref: EngineRef, use?: "glance"): Table {
     const { store, registry, moves } = this.#target;
     const { name } = ref;
     // This also refuses a collection that cannot exist.
@@ -185,16 +185,16 @@ export class Write implements WriteContext, WithMoves {
     return new WritableTable(store, ref, this.version, this.now, moves.phaseOf(name) !== undefined);
   }
 
-  create(ref: CollectionRef): void {
+  create(ref: EngineRef): void {
     this.#target.store.create(ref);
   }
 
-  setBounds(ref: CollectionRef, bounds: StoredBounds): void {
+  setBounds(ref: EngineRef, bounds: StoredBounds): void {
     const { store } = this.#target;
     store.setBounds(store.create(ref), bounds);
   }
 
-  drop(ref: CollectionRef): void {
+  drop(ref: EngineRef): void {
     const { store, registry } = this.#target;
     const collection = store.find(ref);
     if (collection === undefined) return;
@@ -228,7 +228,7 @@ export class Write implements WriteContext, WithMoves {
     this.warnings.push({ message, facts: { collection: table.name, ...facts } });
   }
 
-  call<Output>({ collection, operation, input }: Call<Output>): Output {
+  call<Output>({ collection, operation, input }: EngineCall<Output>): Output {
     return operation.run(this.table(collection), input, this, collection);
   }
 }

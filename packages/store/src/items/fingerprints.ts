@@ -7,12 +7,7 @@
 
 import { hashText, type Layout, layout } from "@mosaik/primitives/internal";
 import { decodeKey } from "../engine/encoding/key-format.ts";
-import type {
-  CollectionRef,
-  Requirement,
-  WriteContext,
-  WriteWarning,
-} from "../engine/operation.ts";
+import type { EngineRef, Requirement, WriteContext, WriteWarning } from "../engine/operation.ts";
 import { need } from "../engine/rights.ts";
 import type { Key } from "../engine/table.ts";
 
@@ -72,7 +67,7 @@ export function differsFrom(
 /** What a write that adds these items needs for {@link differsFrom}, beside the right to add them. */
 export function needsToCompare(
   items: readonly { readonly opensWindow?: boolean | undefined }[],
-  collection: CollectionRef,
+  collection: EngineRef,
 ): Requirement[] {
   if (!items.some(({ opensWindow }) => opensWindow)) return [];
   return [{ ...need(collection, "read"), isOnlyForOutput: true }];

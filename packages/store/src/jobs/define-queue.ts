@@ -10,7 +10,7 @@ import {
 import { boundsIn } from "../client/bounds.ts";
 import type { KeyspaceClient } from "../client/client.ts";
 import { type CollectionDefinition, checkCollectionName } from "../client/definition.ts";
-import { checkNoSeparator, type SpaceOptions, spaceIn } from "../engine/spaces/names.ts";
+import { checkNoSeparator, checkSpace, type SpaceOptions } from "../engine/spaces/names.ts";
 import type { JobRetry, QueueSettings } from "./queue/job.ts";
 import { JobFormat, queueFormats } from "./queue/job-format.ts";
 import { queueLimits } from "./queue/operations/limits.ts";
@@ -202,7 +202,13 @@ export function queueDefinition<Value, Result, Input, Returned>(
     interrupted: options.interrupted,
     deadlineMs: totalTimeoutMs === Number.POSITIVE_INFINITY ? null : readDeadlineMs(totalTimeoutMs),
   });
-  const queue = { name, kind: "queue", codec: format.codecId, ...spaceIn(options), ...bounds };
+  const queue = {
+    name,
+    kind: "queue",
+    codec: format.codecId,
+    space: checkSpace(options?.space),
+    ...bounds,
+  };
   const definition: QueueDefinition<Value, Result, Input, Returned> = {
     ...queue,
     schemas: { value: schema, result },

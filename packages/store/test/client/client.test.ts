@@ -5,7 +5,7 @@ import { locksCollection } from "../../src/engine/lock/operations.ts";
 import { type Change, call, countEntries, getEntry } from "../../src/internal.ts";
 import { type Client, inCluster, leaderOf } from "../cluster.ts";
 
-const prices = { name: "prices", kind: "map", codec: "raw" };
+const prices = { name: "prices", kind: "map", codec: "raw", space: "default" };
 const put = (key: string, byte: number, ttlMs?: number) =>
   call(prices, putEntry, { key, value: Uint8Array.of(byte), ttlMs });
 const read = async ({ data }: Client, key: string) =>
@@ -20,7 +20,9 @@ describe("a client of the key space", () => {
         await writer.data.client.run(put("nail", round));
         expect(await read(reader, "nail")).toBe(round);
       }
-      expect(await reader.data.list()).toEqual([{ ...prices, entries: 1, bytes: 5 }]);
+      expect(await reader.data.list()).toEqual([
+        { ...prices, space: undefined, entries: 1, bytes: 5 },
+      ]);
     }),
   );
 
@@ -78,7 +80,7 @@ describe("a client of the key space", () => {
       inCluster(async (cluster) => {
         await cluster.dataNodes();
         const { client } = (await cluster.client()).data;
-        const line = { name: "line", kind: "list", codec: "raw" };
+        const line = { name: "line", kind: "list", codec: "raw", space: "default" };
         const values = Array.from({ length: 600 }, (_, at) => new Uint8Array(20_000 + at));
         await Promise.all(
           values.map((value) =>
@@ -138,7 +140,7 @@ describe("a client of the key space", () => {
         const holder = await cluster.client();
         const terms = {
           leaseMs: 4_000,
-          collection: locksCollection,
+          collection: { ...locksCollection, space: "default" },
           key: "nail",
           isExclusive: true,
         };
@@ -159,7 +161,12 @@ describe("a client of the key space", () => {
     inCluster(async (cluster) => {
       await cluster.dataNodes(1);
       const { client } = (await cluster.client()).data;
-      const terms = { leaseMs: 4_000, collection: locksCollection, key: "nail", isExclusive: true };
+      const terms = {
+        leaseMs: 4_000,
+        collection: { ...locksCollection, space: "default" },
+        key: "nail",
+        isExclusive: true,
+      };
       const { lease } = await client.inSpace().leases.grant(terms, () => put("nail", 1));
       cluster.memory.change({ bytesPerSecond: 1_000_000 });
       const write = call(prices, putEntry, { key: "large", value: new Uint8Array(400_000) });

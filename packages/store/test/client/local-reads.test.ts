@@ -4,7 +4,7 @@ import { putEntry } from "../../src/engine/entry-operations.ts";
 import { call, getEntry } from "../../src/internal.ts";
 import { inCluster, leaderOf } from "../cluster.ts";
 
-const prices = { name: "prices", kind: "map", codec: "raw" };
+const prices = { name: "prices", kind: "map", codec: "raw", space: "default" };
 const put = call(prices, putEntry, { key: "nail", value: Uint8Array.of(3) });
 const get = call(prices, getEntry, "nail");
 

@@ -7,7 +7,7 @@ import { putEntry } from "../../src/engine/entry-operations.ts";
 import { call } from "../../src/internal.ts";
 import { inCluster } from "../cluster.ts";
 
-const visits = { name: "visits", kind: "map", codec: "raw" };
+const visits = { name: "visits", kind: "map", codec: "raw", space: "default" };
 const put = (key: string) => call(visits, putEntry, { key, value: new Uint8Array() });
 /** Enough rounds of 100 clients that the oldest sessions are forgotten. */
 const rounds = Math.ceil(sessionsMax / 100) + 4;

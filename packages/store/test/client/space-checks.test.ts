@@ -6,7 +6,7 @@ import { putEntry } from "../../src/engine/entry-operations.ts";
 import { call } from "../../src/internal.ts";
 import { inCluster } from "../cluster.ts";
 
-const orders = { name: "orders", kind: "map", codec: "raw" };
+const orders = { name: "orders", kind: "map", codec: "raw", space: "default" };
 const clicks = { name: "clicks", kind: "map", codec: "raw", space: "events" };
 
 test("the writes that wait for the check of a write across spaces have a limit in bytes", () =>

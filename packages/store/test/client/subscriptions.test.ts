@@ -4,7 +4,7 @@ import { putEntry } from "../../src/engine/entry-operations.ts";
 import { type Change, call, type SubscribeOptions } from "../../src/internal.ts";
 import { type Client, inCluster } from "../cluster.ts";
 
-const files = { name: "files", kind: "map", codec: "raw" };
+const files = { name: "files", kind: "map", codec: "raw", space: "default" };
 const put = (key: string, bytes = 1) =>
   call(files, putEntry, { key, value: new Uint8Array(bytes) });
 

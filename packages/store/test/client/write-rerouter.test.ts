@@ -11,7 +11,9 @@ let lastPosition = 0;
 
 function writeTo(...names: string[]): RoutedWrite {
   return {
-    calls: names.map((name) => call({ name, kind: "map", codec: "" }, readPage, { start: "" })),
+    calls: names.map((name) =>
+      call({ name, kind: "map", codec: "", space: "default" }, readPage, { start: "" }),
+    ),
     bytes: new Uint8Array(),
     signal: undefined,
     position: ++lastPosition,

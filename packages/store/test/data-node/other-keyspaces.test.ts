@@ -8,7 +8,7 @@ import { keyspaceProtocol } from "../../src/engine/wire.ts";
 import { call, getEntry } from "../../src/internal.ts";
 import { type Client, type Cluster, inCluster, type Server } from "../cluster.ts";
 
-const prices = { name: "prices", kind: "map", codec: "raw" };
+const prices = { name: "prices", kind: "map", codec: "raw", space: "default" };
 const write = ({ data }: Client, byte: number) =>
   data.client.run(call(prices, putEntry, { key: "nail", value: Uint8Array.of(byte) }));
 const read = async ({ data }: Client) =>

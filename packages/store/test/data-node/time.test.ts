@@ -4,7 +4,7 @@ import { call, getEntry } from "../../src/internal.ts";
 import { type Client, inCluster, leaderOf } from "../cluster.ts";
 
 const yearMs = 365 * 86_400_000;
-const logins = { name: "logins", kind: "map", codec: "raw" };
+const logins = { name: "logins", kind: "map", codec: "raw", space: "default" };
 const logIn = ({ data }: Client, ttlMs: number) =>
   data.client.run(call(logins, putEntry, { key: "ann", value: Uint8Array.of(1), ttlMs }));
 const isLoggedIn = async ({ data }: Client) =>

@@ -46,10 +46,10 @@ import { claimLock, locksCollection } from "../../src/engine/lock/operations.ts"
 import { KeyspaceMachine } from "../../src/engine/machine.ts";
 import {
   type AnyOperation,
-  type Call,
-  type CollectionRef,
   call,
   checkInput,
+  type EngineCall,
+  type EngineRef,
 } from "../../src/engine/operation.ts";
 import { Registry } from "../../src/engine/registry.ts";
 import { decodeFailure, encodeRead, encodeWrite } from "../../src/engine/requests.ts";
@@ -86,7 +86,7 @@ const ids = keys.slice(0, queueLimits.batchJobs);
 /** The record of a job is as large as it can be with the longest error, of three bytes for each character. */
 const error = "€".repeat(queueLimits.errorLength);
 const batchOfRecordsBytes = ids.length * (3 * error.length + largeValueBytes);
-const of = (kind: string): CollectionRef => ({ name: "subject", kind, codec: "raw" });
+const of = (kind: string): EngineRef => ({ name: "subject", kind, codec: "raw" });
 const holder = `${leasePrefix(peer)}run/`;
 /** All leases wait for one lock, which is named after their holder. */
 const leaseTerms = { collection: locksCollection, key: holder, leaseMs: 10_000, isExclusive: true };
@@ -106,7 +106,7 @@ class Subject {
   });
   #sequence = 0;
 
-  constructor(collection: CollectionRef, pages = 1) {
+  constructor(collection: EngineRef, pages = 1) {
     const predecessor = { version: 0, longestLeaseMs: 0, longLocks: [] };
     const capacity = { peer, bytes: 2 ** 40 };
     this.machine.apply({
@@ -123,7 +123,7 @@ class Subject {
     if (registry.kindOf(collection).ownCollections === undefined) this.enlarge(collection);
   }
 
-  enlarge(collection: CollectionRef): void {
+  enlarge(collection: EngineRef): void {
     const { store, head } = this.machine;
     for (const [key, value] of this.#largeEntries(collection))
       store.put(store.create(collection), key, { value, version: head.version, expiresAt: 0 });
@@ -147,12 +147,12 @@ class Subject {
   }
 
   /** Runs calls as one write, which a surplus byte at its end undoes. */
-  rehearse(calls: readonly Call[]): Subject["used"] {
+  rehearse(calls: readonly EngineCall[]): Subject["used"] {
     this.write(concatBytes(encodeWrite(calls), Uint8Array.of(0)));
     return this.used;
   }
 
-  #largeEntries(collection: CollectionRef): [Key, Uint8Array][] {
+  #largeEntries(collection: EngineRef): [Key, Uint8Array][] {
     const table = this.machine.view(collection);
     const output = new Uint8Array(queueLimits.outputBytes);
     switch (collection.kind) {
@@ -206,7 +206,7 @@ class Subject {
   }
 }
 
-function fill(collection: CollectionRef, page: readonly Key[]): Call[] {
+function fill(collection: EngineRef, page: readonly Key[]): EngineCall[] {
   if (leaseKinds.includes(collection.kind))
     return page.map(leaseOf).flatMap((id) => [
       call(leasesCollection, grantLease, { ...leaseTerms, id, seen: 0 }),
@@ -359,7 +359,7 @@ describe.each(builtInKinds)("on the largest $name", (kind) => {
 });
 
 const entries = keys.map((key) => [key, small] as const);
-test.each<Call>([
+test.each<EngineCall>([
   call(of("map"), setEntries, { entries, lifetime: "keep" }),
   call(of("map"), addEntries, { entries, lifetime }),
   call(of("map"), deleteEntries, keys),
@@ -389,7 +389,7 @@ test("the largest transaction of plain writes fits", () => {
   ).toBe("ok");
 });
 
-test.each<Call>([
+test.each<EngineCall>([
   call(of("queue"), cancelJobs, { ids }),
   call(of("queue"), removeJobs, { ids }),
   call(of("queue"), reportRuns, {

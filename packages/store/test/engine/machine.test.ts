@@ -26,7 +26,7 @@ import {
 import type { WriteFrame } from "../../src/engine/frames.ts";
 import { joinParts, splitParts } from "../../src/engine/frames.ts";
 import { KeyspaceMachine } from "../../src/engine/machine.ts";
-import { type Call, call, defineWrite, noInput } from "../../src/engine/operation.ts";
+import { call, defineWrite, type EngineCall, noInput } from "../../src/engine/operation.ts";
 import { Registry } from "../../src/engine/registry.ts";
 import {
   type AskedPoint,
@@ -96,7 +96,7 @@ class Subject {
     });
   }
 
-  frame(...writes: (readonly Call[] | Uint8Array)[]): WriteFrame {
+  frame(...writes: (readonly EngineCall[] | Uint8Array)[]): WriteFrame {
     const { epoch, version: sentAfterVersion } = this.machine.head;
     const sequence = this.#sequence + 1;
     this.#sequence += writes.length;
@@ -129,7 +129,7 @@ class Subject {
     return splitParts(result.outcomes).map((outcome) => decodeFailure(outcome)?.code ?? "ok");
   }
 
-  write(...calls: Call[]): string | string[] {
+  write(...calls: EngineCall[]): string | string[] {
     return this.apply(this.frame(calls));
   }
 
@@ -137,7 +137,7 @@ class Subject {
     this.machine.apply({ kind: "tick", ...this.#stamp, writes: [] });
   }
 
-  read<Output>(read: Call<Output>, at?: AskedPoint): { output: Output; point: ReadPoint } {
+  read<Output>(read: EngineCall<Output>, at?: AskedPoint): { output: Output; point: ReadPoint } {
     const answer = this.machine.read(encodeRead(read, at), this.now, reader);
     if (answer === undefined) throw new Error("the time must be committed first");
     return decodeReadOutcome(answer, read);

@@ -37,7 +37,11 @@ export async function entriesOf({ data }: Client, name: string): Promise<number 
   if (queue === undefined) return undefined;
   let { entries } = queue;
   for (const prefix of [queueKeys.sample, queueKeys.profile, queueKeys.formerWorkers])
-    entries -= (await data.client.run(call(queue, readPage, prefixRange(prefix)))).entries.length;
+    entries -= (
+      await data.client.run(
+        call({ ...queue, space: queue.space ?? "default" }, readPage, prefixRange(prefix)),
+      )
+    ).entries.length;
   return entries;
 }
 

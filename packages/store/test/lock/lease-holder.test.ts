@@ -3,7 +3,7 @@ import { beforeEach, describe, expect, test } from "vitest";
 import { type Lease, Leases } from "../../src/client/leases.ts";
 import { countEntries } from "../../src/engine/common-operations.ts";
 import { holderOf, leasesCollection } from "../../src/engine/lock/lease-operations.ts";
-import { type Call, call } from "../../src/engine/operation.ts";
+import { call, type EngineCall } from "../../src/engine/operation.ts";
 import type { Written } from "../../src/engine/requests.ts";
 import { ann, lockTerms, ScriptedKeyspace } from "./scripted-keyspace.ts";
 
@@ -24,7 +24,7 @@ const countLeases = call(leasesCollection, countEntries, null);
 
 /** The leases of a client. Each write takes the next of the listed routes, and the last route stays. */
 function createHolder({ writes = [prompt], renewals = [prompt] } = {}) {
-  const send = (routes: Route[], calls: readonly Call[]): Promise<Written> => {
+  const send = (routes: Route[], calls: readonly EngineCall[]): Promise<Written> => {
     const [route = prompt] = routes;
     if (routes.length > 1) routes.shift();
     return route(() => space.write(calls));
@@ -41,7 +41,12 @@ function createHolder({ writes = [prompt], renewals = [prompt] } = {}) {
     },
   );
   const ask = async (leaseMs = 1_000) =>
-    (await leases.grant({ ...lockTerms, leaseMs }, () => countLeases)).lease;
+    (
+      await leases.grant(
+        { ...lockTerms, collection: { ...lockTerms.collection, space: "default" }, leaseMs },
+        () => countLeases,
+      )
+    ).lease;
   return { clock, leases, ask, grant: (leaseMs?: number) => space.world.settle(ask(leaseMs)) };
 }
 

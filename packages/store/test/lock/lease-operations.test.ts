@@ -17,7 +17,7 @@ import {
   locksCollection,
   readClaim,
 } from "../../src/engine/lock/operations.ts";
-import { type Call, call } from "../../src/engine/operation.ts";
+import { call, type EngineCall } from "../../src/engine/operation.ts";
 import { ann, bob, outcomeOf, runOfAnn, ScriptedKeyspace } from "./scripted-keyspace.ts";
 
 let space: ScriptedKeyspace;
@@ -25,14 +25,14 @@ beforeEach(() => {
   space = new ScriptedKeyspace();
 });
 
-const attempt = (only: Call, peer = ann) => outcomeOf(() => space.run(only, peer));
+const attempt = (only: EngineCall, peer = ann) => outcomeOf(() => space.run(only, peer));
 const check = (lease: LeaseRef) => attempt(call(leasesCollection, checkLease, lease));
 const held = (...leases: LeaseRef[]) => leases.map((lease) => space.has(lease));
 
 describe("a lease", () => {
   test("cannot be granted, renewed, used or ended by another node", () => {
     const lease = space.grant();
-    const calls: Call[] = [
+    const calls: EngineCall[] = [
       call(leasesCollection, grantLease, { ...lease, id: `${lease.id}0` }),
       call(leasesCollection, renewLeases, { holder: runOfAnn() }),
       call(leasesCollection, checkLease, lease),

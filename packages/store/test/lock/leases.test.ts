@@ -57,7 +57,7 @@ describe("the leases of a node", () => {
     inCluster(async (cluster) => {
       const { server, node } = await start(cluster);
       const count = (collection = leasesCollection) =>
-        server.data.client.read(call(collection, countEntries, null));
+        server.data.client.read(call({ ...collection, space: "default" }, countEntries, null));
       const locks = await takeMany(node, 2 * leaseBatchMax + 1, (at) => 4_000 + (at % 3));
       const before = (await count()).point.version;
       await cluster.sleep(10_000);
@@ -153,10 +153,12 @@ describe("the leases of a node", () => {
   test("are exclusive only for locks", () =>
     inCluster(async (cluster) => {
       const { node } = await start(cluster);
-      const collection = { name: "emails", kind: "queue", codec: "" };
+      const collection = { name: "emails", kind: "queue", codec: "", space: "default" };
       const terms = { collection, key: "", leaseMs: 600_000, isExclusive: true };
       await expect(
-        node.data.client.inSpace().leases.grant(terms, () => call(collection, countEntries, null)),
+        node.data.client
+          .inSpace()
+          .leases.grant(terms, () => call({ ...collection, space: "default" }, countEntries, null)),
       ).rejects.toThrow("only the lease of a lock");
     }));
 
@@ -187,7 +189,7 @@ describe("a lease that an operator ends", () => {
     inCluster(async (cluster) => {
       const { server, node } = await start(cluster);
       const { lease } = await node.lock("invoice");
-      const renewal = call(leasesCollection, renewLeases, {
+      const renewal = call({ ...leasesCollection, space: "default" }, renewLeases, {
         holder: holderOf(lease.id),
       });
       await endLeases(server.data, invoice);
@@ -205,10 +207,14 @@ describe("a lease that an operator ends", () => {
       const holder = holderOf(second);
       const { client } = node.data;
       await Promise.all([end(1), end(2)]);
-      const { version } = await client.write([call(leasesCollection, renewLeases, { holder })]);
+      const { version } = await client.write([
+        call({ ...leasesCollection, space: "default" }, renewLeases, { holder }),
+      ]);
       await end(0);
       const heard = { version, lastId: second };
-      const { lost } = await client.run(call(leasesCollection, renewLeases, { holder, heard }));
+      const { lost } = await client.run(
+        call({ ...leasesCollection, space: "default" }, renewLeases, { holder, heard }),
+      );
       expect(lost.map(([id]) => id)).toEqual([first, third]);
     }));
 

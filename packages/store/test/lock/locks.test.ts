@@ -15,8 +15,12 @@ const alone = { founders: "this-node" } as const;
 
 /** The number of leases and of entries of locks in the key space. */
 async function leftovers({ data: { client } }: Pick<Client, "data">): Promise<number> {
-  const leases = await client.run(call(leasesCollection, countEntries, null));
-  return leases + (await client.run(call(locksCollection, countEntries, null)));
+  const leases = await client.run(
+    call({ ...leasesCollection, space: "default" }, countEntries, null),
+  );
+  return (
+    leases + (await client.run(call({ ...locksCollection, space: "default" }, countEntries, null)))
+  );
 }
 
 describe("node.lock", () => {
@@ -149,7 +153,11 @@ describe("node.lock", () => {
       const node = await cluster.client();
       const { client } = node.data;
       const { signal } = new AbortController();
-      const request = { collection: locksCollection, key: "invoice", leaseMs: 1_000 };
+      const request = {
+        collection: { ...locksCollection, space: "default" },
+        key: "invoice",
+        leaseMs: 1_000,
+      };
       const claim = () => queueForLock(client, request, { mayWait: true, signal });
       const [granted, waiting] = [await claim(), await claim()];
       cluster.memory.partition([node.peer], [server.peer]);
@@ -245,7 +253,7 @@ describe("node.lock", () => {
       const node = await cluster.dataNode(alone);
       const { lease } = await node.lock("invoice");
       for (const id of [lease.id, "unknown"]) {
-        const claim = call(locksCollection, claimLock, {
+        const claim = call({ ...locksCollection, space: "default" }, claimLock, {
           name: "invoice",
           lease: id,
           mayWait: true,

@@ -21,7 +21,7 @@ import {
 } from "../../src/engine/lock/lease-operations.ts";
 import { locksCollection } from "../../src/engine/lock/operations.ts";
 import { KeyspaceMachine } from "../../src/engine/machine.ts";
-import { type Call, call } from "../../src/engine/operation.ts";
+import { call, type EngineCall } from "../../src/engine/operation.ts";
 import { Registry } from "../../src/engine/registry.ts";
 import { decodeWriteOutcome, encodeWrite, type Written } from "../../src/engine/requests.ts";
 import { LeaseTimers } from "../../src/server/data-node/lease-timers.ts";
@@ -93,7 +93,7 @@ export class ScriptedKeyspace {
   }
 
   /** Applies a client's write. @throws its refusal. */
-  write(calls: readonly Call[], peer = ann): Written {
+  write(calls: readonly EngineCall[], peer = ann): Written {
     const { epoch, version } = this.machine.head;
     const sequence = ++this.#sequence;
     const frame = {
@@ -111,7 +111,7 @@ export class ScriptedKeyspace {
     return decodeWriteOutcome(outcome, calls);
   }
 
-  run<Output>(only: Call<Output>, peer = ann): Output {
+  run<Output>(only: EngineCall<Output>, peer = ann): Output {
     return this.write([only], peer).outputs[0] as Output; // the output of that call
   }
 

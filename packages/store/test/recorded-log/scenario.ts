@@ -150,17 +150,17 @@ async function useTransactions({ node }: Stage): Promise<void> {
     const stock = tx.open(Stock);
     await stock.set("screw", (await stock.get("nail")) ?? 0);
   });
-  const raw = { name: "raw", kind: "map", codec: "raw" };
+  const raw = { name: "raw", kind: "map", codec: "raw", space: "default" };
   const { client } = node.data;
   await client.run(call(raw, createCollection, null));
   await client.run(call(raw, putEntry, { key: "a", value }));
   await client.run(
-    call(inventoryCollection, reserveKeys, {
+    call({ ...inventoryCollection, space: "default" }, reserveKeys, {
       id: 1,
       collections: [{ name: "raw", spans: [["a", null]] }],
     }),
   );
-  await client.run(call(inventoryCollection, endReservation, 1));
+  await client.run(call({ ...inventoryCollection, space: "default" }, endReservation, 1));
   await client.run(call(raw, deleteEntry, "a"));
   await client.run(call(raw, recordAffinity, null));
   await client.run(
@@ -175,9 +175,13 @@ async function useLocks({ node }: Stage): Promise<void> {
   await using second = await waiting;
   const { id } = second.lease;
   await node.data.client.run(
-    call(leasesCollection, revokeLease, { id, reason: "stuck", force: false }),
+    call({ ...leasesCollection, space: "default" }, revokeLease, {
+      id,
+      reason: "stuck",
+      force: false,
+    }),
   );
-  await node.data.client.run(call(leasesCollection, abandonLease, id));
+  await node.data.client.run(call({ ...leasesCollection, space: "default" }, abandonLease, id));
 }
 
 /** Whichever of the two nodes has the better rank for a name gets it, once it is ready. */
@@ -311,7 +315,7 @@ async function useEventLogs({ node, cluster }: Stage): Promise<void> {
   await worker.close();
   await log.consumerGroup("billing").seek("first");
   await log.consumerGroup("billing").delete();
-  const recorded = { name: "recorded", kind: "event-log", codec: "raw" };
+  const recorded = { name: "recorded", kind: "event-log", codec: "raw", space: "default" };
   await node.data.client.run(
     call(recorded, recordEvents, { source: encodeKey("a"), sequence: 0, events: [{ value }] }),
   );
@@ -342,7 +346,11 @@ async function handleIncompleteRecording({ node, cluster }: Stage): Promise<void
   const { name, kind, codec } = Recorded;
   for (const sequence of [0, 3])
     await node.data.client.run(
-      call({ name, kind, codec }, recordEvents, { source: encodeKey("a"), sequence, events }),
+      call({ name, kind, codec, space: "default" }, recordEvents, {
+        source: encodeKey("a"),
+        sequence,
+        events,
+      }),
     );
   const counts: number[] = [];
   await using _worker = log.work(
@@ -367,7 +375,9 @@ async function useSchedules({ node, cluster }: Stage): Promise<void> {
   stop.abort();
   await running;
   await queue.unschedule("often");
-  await node.data.client.run(call(schedulesCollection, sweepSchedules, null));
+  await node.data.client.run(
+    call({ ...schedulesCollection, space: "default" }, sweepSchedules, null),
+  );
 }
 
 async function moveCollections({ node }: Stage): Promise<void> {
@@ -381,9 +391,15 @@ async function moveCollections({ node }: Stage): Promise<void> {
 
   const after = Number.MAX_SAFE_INTEGER;
   const subject = { sort: "collection", name: "map" } as const;
-  await node.data.client.run(call(namesCollection, forgetMove, { subject, after }));
   await node.data.client.run(
-    call(namesCollection, repairRecord, { subject, space: "other", after }),
+    call({ ...namesCollection, space: "default" }, forgetMove, { subject, after }),
+  );
+  await node.data.client.run(
+    call({ ...namesCollection, space: "default" }, repairRecord, {
+      subject,
+      space: "other",
+      after,
+    }),
   );
 }
 
@@ -393,10 +409,15 @@ async function abandonMove({ node }: Stage): Promise<void> {
   const after = Number.MAX_SAFE_INTEGER;
   const set = { collections: ["list"], locks: [], elections: [], schedules: [] };
   const { version: id } = await client.write([
-    call(movesCollection, beginSeek, { from: "default", to: "other", set, after }),
+    call({ ...movesCollection, space: "default" }, beginSeek, {
+      from: "default",
+      to: "other",
+      set,
+      after,
+    }),
   ]);
-  await client.run(call(movesCollection, reportProgress, id));
-  await client.run(call(movesCollection, callOffMove, id));
+  await client.run(call({ ...movesCollection, space: "default" }, reportProgress, id));
+  await client.run(call({ ...movesCollection, space: "default" }, callOffMove, id));
   await client.run(
     call({ ...movesCollection, space: "other" }, discardSet, { id, from: "default" }),
   );

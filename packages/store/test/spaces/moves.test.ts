@@ -6,9 +6,9 @@ import { putEntry } from "../../src/engine/entry-operations.ts";
 import { joinParts, splitParts } from "../../src/engine/frames.ts";
 import { KeyspaceMachine } from "../../src/engine/machine.ts";
 import {
-  type Call,
-  type CollectionRef,
   call,
+  type EngineCall,
+  type EngineRef,
   type Operation,
   type WriteLimits,
 } from "../../src/engine/operation.ts";
@@ -34,8 +34,8 @@ import {
 const peer = "ab".repeat(32);
 const stamp = { now: 1_000, wallMs: 1_000 };
 const value = Uint8Array.of(1);
-const map = (name: string): CollectionRef => ({ name, kind: "map", codec: "raw" });
-const queue = (name: string): CollectionRef => ({ name, kind: "queue", codec: "raw" });
+const map = (name: string): EngineRef => ({ name, kind: "map", codec: "raw" });
+const queue = (name: string): EngineRef => ({ name, kind: "queue", codec: "raw" });
 const put = (name: string) => call(map(name), putEntry, { key: "a", value });
 const route = (...collections: string[]) => ({
   from: "default",
@@ -66,7 +66,7 @@ class Space {
   }
 
   /** @throws the refusal of the write. */
-  write(calls: readonly Call[]): void {
+  write(calls: readonly EngineCall[]): void {
     const { epoch, version } = this.machine.head;
     const frame = {
       session: new Uint8Array(8),

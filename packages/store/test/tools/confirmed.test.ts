@@ -26,7 +26,12 @@ const Jobs = defineQueue("jobs", { schema: z.number() });
 async function askToMove({ data }: Client, to: "first" | "latest" | number) {
   const { client, codec } = await openByName(data, "events");
   const revived = (await describeWithExtent(data, "events#g"))?.extent.revived ?? 0;
-  const preview = await previewSeek(client, { name: "events", kind: "event-log", codec }, "g", to);
+  const preview = await previewSeek(
+    client,
+    { name: "events", kind: "event-log", codec, space: "default" },
+    "g",
+    to,
+  );
   if (preview === undefined) throw new Error("there is no group");
   return () => moveAsSeen(data, { log: "events", group: "g", to }, { ...preview, revived });
 }

@@ -64,7 +64,9 @@ async function holdHome(node: Client): Promise<void> {
 
 function reserve({ data }: Client, id: number, name: string) {
   const collections = [{ name, spans: [["", null] as const] }];
-  return data.client.run(call(inventoryCollection, reserveKeys, { id, collections }));
+  return data.client.run(
+    call({ ...inventoryCollection, space: "default" }, reserveKeys, { id, collections }),
+  );
 }
 
 describe("a transaction that keeps losing", () => {
@@ -223,6 +225,8 @@ test("a write goes on if its data node sees a reservation begin and end in one t
     const counting = views.increment("home");
     await cluster.sleep(20);
     settled.mockRestore();
-    await holder.data.client.run(call(inventoryCollection, endReservation, 1));
+    await holder.data.client.run(
+      call({ ...inventoryCollection, space: "default" }, endReservation, 1),
+    );
     expect(await cluster.within(reservationMs, counting)).toBe(1);
   }));

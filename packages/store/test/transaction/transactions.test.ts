@@ -36,7 +36,7 @@ const add = defineWrite<Record<string, number>, void>({
 });
 
 function defineNumbers(name: string, codec = "cbor") {
-  const ref = { name, kind: "map", codec };
+  const ref = { name, kind: "map", codec, space: "default" };
   const createHandle = (executor: Executor) => ({
     get: async (key: string) => {
       const entry = await executor.run(call(ref, getEntry, key));

@@ -111,7 +111,7 @@ export const rows: readonly Row[] = [
   }),
   // `listLocks` would be refused before it asks for a page.
   row("reads a page of the locks", ["list:data"], (visitor) => async () => {
-    const page = call(toolsCollection, readLockPage, { kind: "lock" });
+    const page = call({ ...toolsCollection, space: "default" }, readLockPage, { kind: "lock" });
     return (await visitor.data.client.run(page)).locks.length === 0;
   }),
   row("edits entries and jobs as an operator", ["operate:node"], (visitor) => async () => {

@@ -1,7 +1,7 @@
 import { MosaikError } from "@mosaik/primitives";
 import { abortable, detached, onAbort, waitAtMost } from "@mosaik/primitives/internal";
 import { reportIfHung } from "@mosaik/transport/internal";
-import type { CollectionRef } from "../../engine/operation.ts";
+import type { EngineRef } from "../../engine/operation.ts";
 import type { SpaceOptions } from "../../engine/spaces/names.ts";
 import type { KeyspaceClient } from "../client.ts";
 import { checkLeaseMs } from "./acquire.ts";
@@ -47,14 +47,14 @@ export interface ElectionOptions extends SpaceOptions {
 /** The elections that a node takes part in. */
 export class Campaigns {
   readonly #client: KeyspaceClient;
-  readonly #collection: CollectionRef;
+  readonly #collection: EngineRef;
   readonly #noun: "election" | "schedule";
   /** The latest call for each name, until its function and those of the calls before it have ended. */
   readonly #running = new Map<string, { stop: AbortController; ended: Promise<unknown> }>();
   #closed: MosaikError | undefined;
 
   /** @param noun - the word for an election in error and log messages. */
-  constructor(client: KeyspaceClient, collection: CollectionRef, noun: "election" | "schedule") {
+  constructor(client: KeyspaceClient, collection: EngineRef, noun: "election" | "schedule") {
     this.#client = client;
     this.#collection = collection;
     this.#noun = noun;

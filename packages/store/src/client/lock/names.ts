@@ -1,7 +1,7 @@
 import { checkType, encodeUtf8 } from "@mosaik/primitives/internal";
 import { lockNameBytesMax } from "../../config.ts";
-import type { CollectionRef } from "../../engine/operation.ts";
-import { type SpaceOptions, type Subject, spaceIn } from "../../engine/spaces/names.ts";
+import type { CollectionRef, EngineRef } from "../../engine/operation.ts";
+import { checkSpace, type SpaceOptions, type Subject } from "../../engine/spaces/names.ts";
 import type { Key } from "../../engine/table.ts";
 
 /**
@@ -25,9 +25,9 @@ export function nameKey(what: string, name: string): Key {
 
 /** The collection of a lock, an election or a schedule, for the calls about one name. @throws for an invalid space. */
 export function lockRef(
-  collection: CollectionRef,
+  collection: EngineRef,
   subject: Subject,
   options: SpaceOptions | undefined,
 ): CollectionRef {
-  return { ...collection, ...spaceIn(options), subject };
+  return { ...collection, space: checkSpace(options?.space), subject };
 }

@@ -9,7 +9,6 @@ import {
   reservationLimits,
   reservationMs,
 } from "../../config.ts";
-import { inventoryCollection } from "../../engine/common-operations.ts";
 import type { CollectionKeys } from "../../engine/head.ts";
 import { bytesOfKeys } from "../../engine/reservations.ts";
 import { allKeys } from "../../engine/transaction/range-set.ts";
@@ -48,11 +47,12 @@ export class Conflicts {
     // An attempt that was cut short has not made all its reads.
     this.#reads = (attempt.conflict && round && this.#reads) ?? attempt.reads("all");
     const backoff = conflictBackoff(clock.monotonic() - startedMs, this.#timeoutMs);
+    const [first] = attempt.collections;
     return {
       reads: this.#reads,
       // A reservation that runs out before the commit would delay others for nothing.
       wanted: ranMs < reservationMs ? keysToReserve(attempt, this.#lostCommits) : [],
-      home: this.#client.at(attempt.collections[0] ?? inventoryCollection),
+      home: first === undefined ? this.#client.inSpace() : this.#client.at(first),
       pauseMs: backoffMs(backoff, this.count, random),
       mayOvertake: this.#lostCommits > 0,
       mustLead: loss.mustLead || this.count >= lineLimits.conflicts,

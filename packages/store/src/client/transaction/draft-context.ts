@@ -1,4 +1,4 @@
-import type { Call, WriteContext } from "../../engine/operation.ts";
+import type { EngineCall, WriteContext } from "../../engine/operation.ts";
 import { onlyOnDataNodes } from "../../engine/signature.ts";
 import type { Snapshot } from "./snapshot.ts";
 
@@ -67,7 +67,7 @@ export class DraftContext implements WriteContext {
     return onlyOnDataNodes();
   }
 
-  call<Output>({ collection, operation, input }: Call<Output>): Output {
+  call<Output>({ collection, operation, input }: EngineCall<Output>): Output {
     // The data nodes would see only the entries that it writes, and could not refuse them below its level.
     if (operation.since !== undefined) onlyOnDataNodes();
     return operation.run(this.table(collection), input, this, collection);

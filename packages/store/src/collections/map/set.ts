@@ -6,7 +6,7 @@ import type { CollectionDefinition } from "../../client/definition.ts";
 import type { CollectionKey } from "../../engine/encoding/key-format.ts";
 import { Keys, type WatchedKeys } from "../../engine/encoding/keys.ts";
 import type { CollectionRef } from "../../engine/operation.ts";
-import { type SpaceOptions, spaceIn } from "../../engine/spaces/names.ts";
+import { checkSpace, type SpaceOptions } from "../../engine/spaces/names.ts";
 import { followCollection } from "../collection/local/replica.ts";
 import {
   type WatchEvent,
@@ -66,7 +66,7 @@ export function defineSet<Value extends CollectionKey>(
   checkDefinitionOptions("defineSet", name, options, { schema: true, limit: true, space: true });
   const members = new Keys(name, options.schema, "member");
   const limit = readLimit(name, "set", options.limit);
-  const collection = { name, ...spaceIn(options), kind: "set", codec: "", ...limit };
+  const collection = { name, space: checkSpace(options?.space), kind: "set", codec: "", ...limit };
   return {
     ...collection,
     createHandle: (client) => new SharedSet(client, collection, members),

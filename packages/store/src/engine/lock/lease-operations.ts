@@ -9,11 +9,11 @@ import {
   lockNameBytesMax,
 } from "../../config.ts";
 import {
-  type CollectionRef,
   collectionLayout,
   defineRead,
   defineWrite,
   type EndedLease,
+  type EngineRef,
   keyLayout,
   type NeedScope,
   type ReadContext,
@@ -43,10 +43,10 @@ import {
  * own monotonic clock when it applied that renewal, and the leader ends a lease whose duration has passed since.
  * That is always later than the holder's own deadline, which counts from when it sent the renewal.
  */
-export const leasesCollection: CollectionRef = { name: "mosaik/leases", kind: "lease", codec: "" };
+export const leasesCollection: EngineRef = { name: "mosaik/leases", kind: "lease", codec: "" };
 
 /** The {@link LeaseHolder} records, by their ids. */
-export const holdersCollection: CollectionRef = {
+export const holdersCollection: EngineRef = {
   name: "mosaik/holders",
   kind: "holder",
   codec: "",
@@ -56,7 +56,7 @@ export const holdersCollection: CollectionRef = {
  * For each lease that was revoked or ended without its holder asking for it, the reason. The holder gets these notices
  * in the answer to its renewal, and removes each by giving the lease back.
  */
-export const noticesCollection: CollectionRef = {
+export const noticesCollection: EngineRef = {
   name: "mosaik/lease-notices",
   kind: "holder",
   codec: "",
@@ -70,7 +70,7 @@ export interface LeaseTerms {
   /** How long the lease lasts after each renewal, in milliseconds. */
   readonly leaseMs: number;
   /** The collection and the key that it guards. The kind of that collection is told when the lease ends. */
-  readonly collection: CollectionRef;
+  readonly collection: EngineRef;
   readonly key: Key;
   /**
    * True if the holder relies on the lease alone. Such a lease always lasts its full duration, even
@@ -103,7 +103,7 @@ export function subjectOfLease({
 }
 
 /** What the locks of a collection of the kind `lock` are used for. */
-export function sortOf({ name }: CollectionRef): LockSort {
+export function sortOf({ name }: EngineRef): LockSort {
   if (name === "mosaik/elections") return "election";
   return name === "mosaik/schedulers" ? "schedule" : "lock";
 }

@@ -2,8 +2,8 @@ import { MosaikError } from "@mosaik/primitives";
 import { hashText, type Layout, layout, rendezvousScore } from "@mosaik/primitives/internal";
 import type { LongLock } from "../commands.ts";
 import {
-  type CollectionRef,
   defineWrite,
+  type EngineRef,
   type Kind,
   keyLayout,
   ownersOf,
@@ -33,17 +33,17 @@ import {
 } from "./lease-operations.ts";
 
 /** The locks of `node.lock`. */
-export const locksCollection: CollectionRef = { name: "mosaik/locks", kind: "lock", codec: "" };
+export const locksCollection: EngineRef = { name: "mosaik/locks", kind: "lock", codec: "" };
 /** The locks of `node.lead`. */
-export const electionsCollection: CollectionRef = { ...locksCollection, name: "mosaik/elections" };
+export const electionsCollection: EngineRef = { ...locksCollection, name: "mosaik/elections" };
 /** The locks that decide which node runs a schedule of `node.schedule`. */
-export const schedulersCollection: CollectionRef = {
+export const schedulersCollection: EngineRef = {
   ...locksCollection,
   name: "mosaik/schedulers",
 };
 
 /** Where each sort of lock is stored. */
-export const lockCollections: Readonly<Record<LockSort, CollectionRef>> = {
+export const lockCollections: Readonly<Record<LockSort, EngineRef>> = {
   lock: locksCollection,
   election: electionsCollection,
   schedule: schedulersCollection,
@@ -249,7 +249,7 @@ function findClaim(table: Table, name: Key, lease: string): Claim | undefined {
 }
 
 /** A free lock leaves nothing behind, but an election or a schedule must be found while it has no candidate. */
-function markName(collection: CollectionRef, key: Key, context: WriteContext): void {
+function markName(collection: EngineRef, key: Key, context: WriteContext): void {
   if (sortOf(collection) !== "lock")
     ownersOf(context).mark(subjectOfLease({ collection, key }), context);
 }

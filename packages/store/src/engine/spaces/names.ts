@@ -45,9 +45,11 @@ export function ownerOf(name: string): string {
 }
 
 /** Returns a companion of `owner`. `part` gives its name after the separator, its kind and its codec. */
-export function companionOf<Part extends Placed>(owner: Placed, part: Part): Part & SpaceOptions {
-  const { name, space } = owner;
-  return { ...part, name: name + companionSeparator + part.name, ...(space && { space }) };
+export function companionOf<Owner extends Placed, Part extends Placed>(
+  owner: Owner,
+  part: Part,
+): Part & Pick<Owner, "space"> {
+  return { ...part, name: owner.name + companionSeparator + part.name, space: owner.space };
 }
 
 /** @throws `RangeError` if a name could be mistaken for that of a companion. */
@@ -71,6 +73,12 @@ export interface Placed {
   readonly space?: string | undefined;
   /** @internal For one of mosaik's own collections, the lock or the queue that a call is about, and whose space it goes to. */
   readonly subject?: Subject | undefined;
+}
+
+/** A place that names its space, as everything must that is passed to a client. */
+export interface Routed extends Placed {
+  /** The space in which a client looks for it first. */
+  readonly space: string;
 }
 
 /** Where a subject is, as far as one space knows. */
@@ -111,7 +119,7 @@ export function subjectOf({ name, subject }: Placed): Subject {
 }
 
 /** One of mosaik's own collections, for a call that goes wherever the calls on `owner` go. */
-export function about<Own extends Placed>(collection: Own, owner: Placed): Own & Placed {
+export function about<Own extends Placed>(collection: Own, owner: Routed): Own & Routed {
   return { ...collection, space: owner.space, subject: subjectOf(owner) };
 }
 

@@ -3,9 +3,9 @@ import { invariant, layout } from "@mosaik/primitives/internal";
 import { scheduleBatch } from "../../config.ts";
 import { encodeKey } from "../../engine/encoding/key-format.ts";
 import {
-  type CollectionRef,
   call,
   defineWrite,
+  type EngineRef,
   type Kind,
   noInput,
   type WriteContext,
@@ -86,7 +86,7 @@ function hasUnfinishedJob(queue: ReadonlyTable, { name, lastMs }: ScheduleRecord
 }
 
 /** Ends the schedules of a queue that is being dropped. If there are many, the leader removes the rest later. */
-export function dropSchedulesOf({ name }: CollectionRef, context: WriteContext): void {
+export function dropSchedulesOf({ name }: EngineRef, context: WriteContext): void {
   const queueId = scheduleId(name);
   const start = scheduleKeys.record + queueId;
   sweep(context.table(schedulesCollection), queueId, { droppedIn: context.version, start });

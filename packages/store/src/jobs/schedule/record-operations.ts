@@ -16,7 +16,7 @@
 import { encodeUtf8, formatIsoTime, type Layout, layout } from "@mosaik/primitives/internal";
 import { cronLengthMax, lockNameBytesMax, scheduleEveryMs } from "../../config.ts";
 import { encodeKey } from "../../engine/encoding/key-format.ts";
-import { type CollectionRef, definedCollectionLayout, keyLayout } from "../../engine/operation.ts";
+import { definedCollectionLayout, type EngineRef, keyLayout } from "../../engine/operation.ts";
 import type { Subject } from "../../engine/spaces/names.ts";
 import {
   counterKey,
@@ -30,7 +30,7 @@ import { counterLayout, itemValueLayout } from "../../items/fields.ts";
 import { deadlineMsLayout, priorityLayout } from "../queue/operations/records/fields.ts";
 
 /** The collection of all schedules, those of `node.schedule` and those of queues. */
-export const schedulesCollection: CollectionRef = {
+export const schedulesCollection: EngineRef = {
   name: "mosaik/schedules",
   kind: "schedule",
   codec: "",
@@ -84,7 +84,7 @@ export interface StoredSchedule extends ScheduleRecord {
 
 /** The job that the data nodes add at each time of a schedule. */
 export interface ScheduledJob {
-  readonly queue: CollectionRef;
+  readonly queue: EngineRef;
   readonly value: Uint8Array;
   readonly priority: number;
   readonly overlap: "skip" | "allow";

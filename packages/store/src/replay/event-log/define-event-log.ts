@@ -10,7 +10,7 @@ import {
 import { boundsIn } from "../../client/bounds.ts";
 import { type CollectionDefinition, checkCollectionName } from "../../client/definition.ts";
 import { call } from "../../engine/operation.ts";
-import { checkNoSeparator, type SpaceOptions, spaceIn } from "../../engine/spaces/names.ts";
+import { checkNoSeparator, checkSpace, type SpaceOptions } from "../../engine/spaces/names.ts";
 import { withSpanContext } from "../../items/span-context.ts";
 import type { EventLogSettings, EventOptions } from "./event-api.ts";
 import { EventFormat, eventOptions } from "./event-format.ts";
@@ -110,7 +110,7 @@ export function defineEventLog<Value, Input = Value>(
     name,
     kind: "event-log",
     codec: format.values.codecId,
-    ...spaceIn(options),
+    space: checkSpace(options?.space),
     ...bounds,
   };
   const definition: EventLogDefinition<Value, Input> = {

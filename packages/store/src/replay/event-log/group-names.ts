@@ -1,8 +1,11 @@
-import type { CollectionRef } from "../../engine/operation.ts";
+import type { EngineRef } from "../../engine/operation.ts";
 import { companionOf, companionSeparator } from "../../engine/spaces/names.ts";
 
 /** The queue of a consumer group, which is a companion of its log. */
-export function groupRef(log: CollectionRef, group: string): CollectionRef {
+export function groupRef<Log extends EngineRef>(
+  log: Log,
+  group: string,
+): Omit<EngineRef, "space"> & Pick<Log, "space"> {
   return companionOf(log, { name: group, kind: "queue", codec: log.codec });
 }
 

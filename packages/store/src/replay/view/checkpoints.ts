@@ -31,7 +31,6 @@ import {
 } from "../../collections/map/operations.ts";
 import { readPage } from "../../engine/common-operations.ts";
 import { type Call, type CollectionRef, call } from "../../engine/operation.ts";
-import { defaultSpace } from "../../engine/spaces/names.ts";
 import { counterKey, type Key, type Range } from "../../engine/table.ts";
 import { readEvents } from "../event-log/operations/log-operations.ts";
 import { EntryFormat } from "./chunks.ts";
@@ -118,7 +117,12 @@ export class ViewCheckpoints<Value> {
     const log = view.from;
     // The data nodes compare the codec, and so refuse another format, or a view of another log that has the same name.
     const codec = `view-${digest("mosaik/view/1", log.name, view.codec.id).slice(0, 16)}`;
-    this.#collection = { name: `view.${view.name}.v${view.version}`, kind: "map", codec };
+    this.#collection = {
+      name: `view.${view.name}.v${view.version}`,
+      kind: "map",
+      codec,
+      space: log.space,
+    };
     this.format = new EntryFormat(this.name, view.codec);
     this.#client = client;
     this.#log = log;
@@ -144,8 +148,7 @@ export class ViewCheckpoints<Value> {
   async readHead(): Promise<StoredCheckpoint> {
     // A checkpoint is replaced in one write with a read of its log, so a new one is created wherever the log is now.
     const space = await this.#client.locate(this.#log, this.#wait);
-    if (space !== (this.#collection.space ?? defaultSpace))
-      this.#collection = { ...this.#collection, space };
+    if (space !== this.#collection.space) this.#collection = { ...this.#collection, space };
     await this.#client.locate(this.#collection, this.#wait);
     const encoded = await this.#get(headKey);
     if (encoded !== undefined) {

@@ -5,7 +5,7 @@ import type { CheckedFrame } from "../../engine/commands.ts";
 import { joinParts, splitParts, type WriteFrame } from "../../engine/frames.ts";
 import type { Reader } from "../../engine/machine.ts";
 import {
-  type CollectionRef,
+  type EngineRef,
   inCollection,
   mayChangeData,
   type Requirement,
@@ -75,7 +75,7 @@ export class ClientRights {
    * Returns the requirement that the peer must meet for a watch. @throws if the collection cannot
    * exist.
    */
-  needToWatch(collection: CollectionRef, prefix: Key): Requirement {
+  needToWatch(collection: EngineRef, prefix: Key): Requirement {
     return needToRead(prefixRange(prefix), collection, this.#registry.kindOf(collection));
   }
 
@@ -141,7 +141,7 @@ export function unmetError({ anyOf: [grant, ...others] }: Requirement): MosaikEr
 }
 
 /** Encodes the outcome of a request whose check has thrown. */
-export function encodeRefusal(collection: CollectionRef | undefined, error: unknown): Uint8Array {
+export function encodeRefusal(collection: EngineRef | undefined, error: unknown): Uint8Array {
   const refusal = isMosaikError(error) ? error : malformedRequest();
   return encodeFailure(inCollection(collection, refusal));
 }

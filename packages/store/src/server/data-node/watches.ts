@@ -7,7 +7,7 @@ import {
 } from "../../config.ts";
 import { changeBytes, type LoggedChange } from "../../engine/change-log.ts";
 import type { KeyspaceMachine } from "../../engine/machine.ts";
-import type { CollectionRef, Requirement } from "../../engine/operation.ts";
+import type { EngineRef, Requirement } from "../../engine/operation.ts";
 import { subjectOf } from "../../engine/spaces/names.ts";
 import type { Key } from "../../engine/table.ts";
 import { type Change, encodeChanges, type KeyspaceLink } from "../../engine/wire.ts";
@@ -16,7 +16,7 @@ import { type Change, encodeChanges, type KeyspaceLink } from "../../engine/wire
 export interface ServedWatch {
   readonly link: KeyspaceLink;
   readonly id: number;
-  readonly collection: CollectionRef;
+  readonly collection: EngineRef;
   readonly prefix: Key;
   /**
    * The requirement that its client must meet for as long as the watch runs, or `undefined` if
@@ -131,9 +131,9 @@ export class Watches {
       return;
     }
     const touched = new Set<WatchGroup>();
-    let last: CollectionRef | undefined;
+    let last: EngineRef | undefined;
     let lastFeeds: Feeds | undefined;
-    const feedsOf = (collection: CollectionRef): Feeds | undefined => {
+    const feedsOf = (collection: EngineRef): Feeds | undefined => {
       // Changes come in long runs of one collection, and its key is costly to build and to hash.
       if (collection !== last) lastFeeds = this.#feeds.get(feedKey(collection));
       last = collection;
@@ -278,7 +278,7 @@ export class Watches {
 }
 
 /** A name may be dropped and used for another kind, whose entries the old watchers could not read. */
-function feedKey({ name, kind, codec }: CollectionRef): string {
+function feedKey({ name, kind, codec }: EngineRef): string {
   return `${kind}\n${codec}\n${name}`;
 }
 

@@ -13,7 +13,7 @@ import {
 import { readPage } from "../../engine/common-operations.ts";
 import { revokeLease } from "../../engine/lock/ending-operations.ts";
 import { leasesCollection, readLease, subjectOfLease } from "../../engine/lock/lease-operations.ts";
-import { type Call, call, type Operation } from "../../engine/operation.ts";
+import { call, type EngineCall, type Operation } from "../../engine/operation.ts";
 import { isInSet, isSameSet, type Move, membersOf } from "../../engine/spaces/move.ts";
 import { describeSubject, type Subject } from "../../engine/spaces/names.ts";
 import { moveNoticeOf } from "../../engine/spaces/subject-location.ts";
@@ -429,7 +429,7 @@ class Mover {
 
     // The writes of a client are applied in order, so the next page is read while the last ones are being stored.
     const writing: Promise<unknown>[] = [];
-    const write = async (step: Call): Promise<void> => {
+    const write = async (step: EngineCall): Promise<void> => {
       const written = this.#target.run(step, this.#wait);
       written.catch(() => {}); // It is awaited below, unless an earlier one has failed.
       if (writing.push(written) > moveLimits.pagesInFlight) await writing.shift();

@@ -10,9 +10,9 @@ import { layout } from "@mosaik/primitives/internal";
 import { moveLimits } from "../../config.ts";
 import { lockCollections } from "../../engine/lock/operations.ts";
 import {
-  type CollectionRef,
   defineRead,
   defineWrite,
+  type EngineRef,
   noInput,
   ownersOf,
   type ReadContext,
@@ -54,7 +54,7 @@ import {
 import { waitingRelatives } from "../../jobs/workflow/operations/family-layout.ts";
 
 /** The operations of moves are addressed to this collection, which has no entries. */
-export const movesCollection: CollectionRef = { name: "mosaik/moves", kind: "move", codec: "" };
+export const movesCollection: EngineRef = { name: "mosaik/moves", kind: "move", codec: "" };
 
 /** The requirements of every step. */
 export function needsOfMove(): Requirement[] {

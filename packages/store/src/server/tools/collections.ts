@@ -3,8 +3,8 @@ import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import { type ClientHolder, inventoryPages } from "../../client/keyspace.ts";
 import { reservedPrefix } from "../../config.ts";
 import { dropCollection, inventoryCollection, probe } from "../../engine/common-operations.ts";
-import { type CollectionInfo, type CollectionRef, call } from "../../engine/operation.ts";
-import { type SpaceOptions, spaceIn } from "../../engine/spaces/names.ts";
+import { type CollectionInfo, call, type EngineRef } from "../../engine/operation.ts";
+import { checkSpace, type SpaceOptions, spaceIn } from "../../engine/spaces/names.ts";
 import { isQueueOrLog } from "../../engine/stored-collection.ts";
 import { type FindOptions, findByName } from "./find.ts";
 import {
@@ -84,11 +84,11 @@ export async function probeSpace({ client }: ClientHolder, space: string): Promi
 /** The read is addressed to the space, and not to the collection, so that it does not wait for a move. */
 async function readReport(
   client: KeyspaceClient,
-  collection: CollectionRef,
+  collection: EngineRef,
   options: WaitOptions | undefined,
 ): Promise<CollectionReport | null> {
   const place = spaceIn(collection);
-  const tools = { ...toolsCollection, ...place };
+  const tools = { ...toolsCollection, space: checkSpace(collection.space) };
   const report = await client.run(call(tools, readCollectionReport, collection), options);
   return report && { ...report, ...place };
 }

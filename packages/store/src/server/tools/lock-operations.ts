@@ -16,9 +16,9 @@ import {
   readClaim,
 } from "../../engine/lock/operations.ts";
 import {
-  type CollectionRef,
   collectionLayout,
   defineRead,
+  type EngineRef,
   keyLayout,
   noInput,
   type ReadContext,
@@ -149,7 +149,7 @@ export const readLockPage: ReadOperation<LockPageQuery, LockPage> = defineRead({
 /** Selects leases among those of one lock, or of the workers of one queue. */
 interface LeaseQuery {
   /** A queue, or one of {@link lockCollections}. */
-  readonly collection: CollectionRef;
+  readonly collection: EngineRef;
   readonly lock: Key;
   /** The start of a peer id, which is enough because listings show no more. */
   readonly peer?: string | undefined;
@@ -198,7 +198,7 @@ export const findLeases: ReadOperation<LeaseQuery, readonly string[]> = defineRe
 /** The first claimants in the queues under a prefix, each queue in its order. */
 function readClaimants(
   context: ReadContext,
-  collection: CollectionRef,
+  collection: EngineRef,
   prefix: Key,
   limit: number,
 ): Claimant[] {

@@ -6,7 +6,7 @@ import { revokeLease } from "../../engine/lock/ending-operations.ts";
 import { leasesCollection } from "../../engine/lock/lease-operations.ts";
 import { lockCollections } from "../../engine/lock/operations.ts";
 import { call } from "../../engine/operation.ts";
-import { type SpaceOptions, spaceIn } from "../../engine/spaces/names.ts";
+import { checkSpace, type SpaceOptions } from "../../engine/spaces/names.ts";
 import { compareKeys, type Key } from "../../engine/table.ts";
 import {
   findLeases,
@@ -30,7 +30,7 @@ export async function listLocks(
   { client }: ClientHolder,
   options?: WaitOptions & SpaceOptions & { readonly name?: string | undefined },
 ): Promise<LockListing> {
-  const tools = { ...toolsCollection, ...spaceIn(options) };
+  const tools = { ...toolsCollection, space: checkSpace(options?.space) };
   const name = options?.name;
   const first = await client.run(call(tools, readLocks, null), options);
   const chosen = first.locks.filter((lock) => lock.name === (name ?? lock.name));
@@ -60,7 +60,7 @@ export async function hasLocks(
   { client }: ClientHolder,
   options?: WaitOptions & SpaceOptions,
 ): Promise<boolean> {
-  const tools = { ...toolsCollection, ...spaceIn(options) };
+  const tools = { ...toolsCollection, space: checkSpace(options?.space) };
   return (await client.run(call(tools, readLocks, null), options)).total > 0;
 }
 
@@ -88,7 +88,7 @@ export async function endLeases(
   choice: LeaseChoice,
   options?: WaitOptions,
 ): Promise<number> {
-  const leases = { ...leasesCollection, ...spaceIn(choice) };
+  const leases = { ...leasesCollection, space: checkSpace(choice?.space) };
   const terms = { reason: "an operator has ended it", force: choice.force ?? false };
   let ended = 0;
   // Each lease has a write of its own, because the end of a worker gives all its jobs back.
@@ -114,7 +114,7 @@ async function findChosen(
   const { kind, name, peer, token } = choice;
   if (peer !== undefined && !/^[0-9a-f]{1,64}$/.test(peer))
     throw new RangeError(`expected a peer id or its beginning, got "${peer}"`);
-  const tools = { ...toolsCollection, ...spaceIn(choice) };
+  const tools = { ...toolsCollection, space: checkSpace(choice?.space) };
   const isOfQueue = kind === "worker";
   const collection = isOfQueue
     ? await client.run(call(tools, findCollection, name), options)

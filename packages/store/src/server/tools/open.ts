@@ -15,7 +15,6 @@ import { anyValue } from "../../engine/encoding/any-value.ts";
 import type { CollectionKey } from "../../engine/encoding/key-format.ts";
 import { findCodec } from "../../engine/encoding/value-format.ts";
 import type { CollectionRef } from "../../engine/operation.ts";
-import { spaceIn } from "../../engine/spaces/names.ts";
 import { queueDefinition } from "../../jobs/define-queue.ts";
 import type { Queue } from "../../jobs/queue-handle.ts";
 import type { ConsumerGroup } from "../../replay/consumer-groups/consumer-group.ts";
@@ -34,8 +33,7 @@ export type NamedLog = Omit<EventLog<unknown>, "work">;
 export type Opened = {
   readonly name: string;
   readonly codec: string;
-  /** Its space, unless that is the default space. */
-  readonly space?: string | undefined;
+  readonly space: string;
   readonly client: KeyspaceClient;
   /** The transaction that the handle belongs to, if any. */
   readonly transaction?: Executor;
@@ -86,17 +84,16 @@ export async function openByName(
     const message = `there is no collection, queue or event log "${name}"`;
     throw new MosaikError("NOT_FOUND", message, { data: { collection: name } });
   }
-  const { kind } = found;
-  const place = spaceIn(found);
-  const stored = { name, codec: found.codec, client, ...place };
+  const { kind, space } = found;
+  const stored = { name, codec: found.codec, client, space };
   const codec = storedCodec(found);
   const key = anyValue as Schema<CollectionKey>; // handles check that a key has one of these types
-  const values = { ...place, schema: anyValue, codec, unknownFields: "drop" } as const; // nothing is unknown to this schema
+  const values = { space, schema: anyValue, codec, unknownFields: "drop" } as const; // nothing is unknown to this schema
   const logOf = (log: string) => {
     const format = new EventFormat(log, anyValue, codec);
     return new EventLog(
       client,
-      { name: log, kind: "event-log", codec: found.codec, ...place },
+      { name: log, kind: "event-log", codec: found.codec, space },
       format,
     );
   };
@@ -109,7 +106,7 @@ export async function openByName(
     case "map":
       return { kind, ...open(mapDefinition(name, { ...values, key })) };
     case "set":
-      return { kind, ...open(defineSet(name, { ...place, schema: key })) };
+      return { kind, ...open(defineSet(name, { space, schema: key })) };
     case "cell":
       return { kind, ...open(defineCell(name, values)) };
     case "once":
@@ -122,7 +119,7 @@ export async function openByName(
       return { ...stored, kind, handle: logOf(name) };
     case "queue": {
       const definition = queueDefinition(name, {
-        ...place,
+        space,
         schema: anyValue,
         result: anyValue,
         codec,

@@ -4,9 +4,9 @@ import type { CollectionLimit } from "../../engine/bounds.ts";
 import { lookUpCollection } from "../../engine/common-operations.ts";
 import {
   type CollectionInfo,
-  type CollectionRef,
   collectionLayout,
   defineRead,
+  type EngineRef,
   type Kind,
   type ReadContext,
   type ReadOperation,
@@ -91,7 +91,7 @@ export function reportOf(
 }
 
 /** Finds the kind and the codec of a collection. A client that may read a name could learn both from an error too. */
-export const findCollection: ReadOperation<string, CollectionRef | undefined> = defineRead({
+export const findCollection: ReadOperation<string, EngineRef | undefined> = defineRead({
   ...lookUpCollection,
   name: "tools.find",
   needs: (name) => {
@@ -110,21 +110,20 @@ export const findCollection: ReadOperation<string, CollectionRef | undefined> = 
 });
 
 /** Describes one collection. The output is `null` if there is none with this name and this kind. */
-export const readCollectionReport: ReadOperation<CollectionRef, CollectionReport | null> =
-  defineRead({
-    name: "tools.report",
-    needs: (collection) => [need(collection, "read")],
-    input: collectionLayout,
-    output: layout.cbor(),
-    run: (_table, { name, kind }, context) => {
-      const [found] = context.collections({ start: name, limit: 1 });
-      // The grant was checked for this kind, so it must not reveal another kind that has the name.
-      return found?.name === name && found.kind === kind ? reportOf(found, context) : null;
-    },
-  });
+export const readCollectionReport: ReadOperation<EngineRef, CollectionReport | null> = defineRead({
+  name: "tools.report",
+  needs: (collection) => [need(collection, "read")],
+  input: collectionLayout,
+  output: layout.cbor(),
+  run: (_table, { name, kind }, context) => {
+    const [found] = context.collections({ start: name, limit: 1 });
+    // The grant was checked for this kind, so it must not reveal another kind that has the name.
+    return found?.name === name && found.kind === kind ? reportOf(found, context) : null;
+  },
+});
 
 /** The reads of tools span several collections. They are addressed to this one, which has no entries. */
-export const toolsCollection: CollectionRef = { name: "mosaik/tools", kind: "tools", codec: "" };
+export const toolsCollection: EngineRef = { name: "mosaik/tools", kind: "tools", codec: "" };
 
 /** The kind of {@link toolsCollection}. */
 export const toolsKind: Kind = {

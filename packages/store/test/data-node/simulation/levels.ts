@@ -21,6 +21,7 @@ const Deferring: CollectionDefinition<unknown, TransactionExecutor> = {
   name: Marks.name,
   kind: Marks.kind,
   codec: Marks.codec,
+  space: Marks.space,
   createHandle: () => undefined,
   createTransactionHandle: (transaction) => transaction,
 };
@@ -130,7 +131,7 @@ class LevelsRun implements WorkloadRun {
   async #use(node: Node): Promise<void> {
     const marks = await node.open(Marks);
     const { client } = node.data;
-    const ofNewKind = { name: "level-new", kind: newKind.name, codec: "" };
+    const ofNewKind = { name: "level-new", kind: newKind.name, codec: "", space: "default" };
     for (let round = 0; !this.#isOver; round++) {
       const key = String(round);
       try {

@@ -17,8 +17,13 @@ import { putSchedule, removeSchedule } from "../../../src/jobs/schedule/schedule
 import { type Client, inCluster, leaderOf } from "../../cluster.ts";
 import { collect } from "../setup.ts";
 
-const ticks = { name: "ticks", kind: "queue", codec: "raw" };
-const tick: ScheduledJob = { queue: ticks, value: Uint8Array.of(1), priority: 0, overlap: "allow" };
+const ticks = { name: "ticks", kind: "queue", codec: "raw", space: "default" };
+const tick: ScheduledJob & { queue: typeof ticks } = {
+  queue: ticks,
+  value: Uint8Array.of(1),
+  priority: 0,
+  overlap: "allow",
+};
 const numbers = (name: string) => defineQueue(name, { schema: v.number() });
 const everySecond = ({ data }: Client, job = tick) =>
   putSchedule(data.client, { name: "tick", times: "* * * * * *", job });
@@ -179,7 +184,11 @@ describe("a schedule of a queue", () => {
         await cluster.sleep(5_000);
         expect(await collect(many.jobs("waiting"))).toMatchObject([{ value: 2 }]);
         await many.unschedule("399");
-        expect(await node.data.client.run(call(schedulesCollection, countEntries, null))).toBe(0);
+        expect(
+          await node.data.client.run(
+            call({ ...schedulesCollection, space: "default" }, countEntries, null),
+          ),
+        ).toBe(0);
       }),
   );
 
@@ -192,7 +201,11 @@ describe("a schedule of a queue", () => {
       const node = await cluster.dataNode({ founders: "this-node" }, { log });
       const terms = { name: "bad", times: "@daily", timeZone: "Atlantis", missed: "once" } as const;
       await node.data.client.run(
-        call(schedulesCollection, storeSchedule, { terms, job: tick, known: null }),
+        call({ ...schedulesCollection, space: "default" }, storeSchedule, {
+          terms,
+          job: tick,
+          known: null,
+        }),
       );
       const counter = countTicks(node);
       await everySecond(node);
@@ -206,11 +219,15 @@ describe("a schedule of a queue", () => {
       const notAllowed = { code: "NOT_ALLOWED" };
       const invalid = { code: "INVALID_VALUE" };
       for (const queue of [leasesCollection, { ...leasesCollection, kind: "queue" }])
-        await expect(everySecond(node, { ...tick, queue })).rejects.toMatchObject(invalid);
+        await expect(
+          everySecond(node, { ...tick, queue: { ...queue, space: "default" } }),
+        ).rejects.toMatchObject(invalid);
       const progress = { doneMs: 1, nextMs: 2, lastMs: 1, attempts: 0 };
       const fire = { id: scheduleId("ticks", "tick"), version: 1, progress };
       await expect(
-        node.data.client.run(call(schedulesCollection, fireSchedule, fire)),
+        node.data.client.run(
+          call({ ...schedulesCollection, space: "default" }, fireSchedule, fire),
+        ),
       ).rejects.toMatchObject(notAllowed);
       await expect(everySecond(node, { ...tick, priority: 0.5 })).rejects.toMatchObject(invalid);
       expect(await collect(node.schedule.list())).toEqual([]);

@@ -72,8 +72,7 @@ it(
       const queue = await node.open(numbers());
       // Every write to a queue stores its head.
       const lastWrite = async () => {
-        const { name, kind, codec } = numbers();
-        const reading = call({ name, kind, codec }, readPage, prefixRange(queueKeys.head));
+        const reading = call(numbers(), readPage, prefixRange(queueKeys.head));
         return (await node.data.client.read(reading)).output.entries[0]?.[1].version;
       };
       const workers = [await oldWorker(cluster), await oldWorker(cluster, {}, { concurrency: 50 })];

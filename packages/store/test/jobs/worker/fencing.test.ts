@@ -2,7 +2,7 @@ import { invariant } from "@mosaik/primitives/internal";
 import { beforeEach, describe, expect, it } from "vitest";
 import { encodeKey } from "../../../src/engine/encoding/key-format.ts";
 import type { LeaseRef } from "../../../src/engine/lock/lease-operations.ts";
-import { type Call, call } from "../../../src/engine/operation.ts";
+import { call, type EngineCall } from "../../../src/engine/operation.ts";
 import { queueLimits } from "../../../src/jobs/queue/operations/limits.ts";
 import {
   type JobRecord,
@@ -39,7 +39,7 @@ beforeEach(() => {
   space.run(call(queue, addManyJobs, [{ id, value: Uint8Array.of(1) }]));
 });
 
-const attempt = (only: Call, peer = ann) => outcomeOf(() => space.run(only, peer));
+const attempt = (only: EngineCall, peer = ann) => outcomeOf(() => space.run(only, peer));
 const grant = () => space.grant({ collection: queue, key: "", isExclusive: false });
 const register = (lease: LeaseRef) =>
   call(queue, registerWorker, { lease: lease.id, state, rules: {}, isNew: true });

@@ -4,7 +4,7 @@ import { call, countEntries } from "../../../src/internal.ts";
 import { WorkerLease } from "../../../src/jobs/worker/worker-lease.ts";
 import { type Cluster, inCluster } from "../../cluster.ts";
 
-const queue = { name: "jobs", kind: "queue", codec: "raw" };
+const queue = { name: "jobs", kind: "queue", codec: "raw", space: "default" };
 
 /** Lets a worker ask for a lease of two seconds in place of its `old` lease. The test decides how that is answered. */
 async function beginExchange(cluster: Cluster) {

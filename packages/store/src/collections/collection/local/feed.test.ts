@@ -33,7 +33,12 @@ function startFeed() {
       return { [Symbol.dispose]: () => {} };
     },
   } as unknown as KeyspaceClient;
-  const feed = Feed.join(client, { name: "map", kind: "map", codec: "" }, {}, { needsCopy: true });
+  const feed = Feed.join(
+    client,
+    { name: "map", kind: "map", codec: "", space: "default" },
+    {},
+    { needsCopy: true },
+  );
   listener?.changes([], 1);
   return {
     change: (change: Change) => listener?.changes([change], change.version),

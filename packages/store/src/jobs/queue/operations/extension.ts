@@ -1,4 +1,4 @@
-import type { CollectionRef } from "../../../engine/operation.ts";
+import type { EngineRef } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";
 import type { Start } from "../../../items/log-start.ts";
 import type { JobRecord, JobState } from "./records/job-record.ts";
@@ -39,7 +39,7 @@ export interface QueueExtension {
   // For an extension that supplies work, whose runs need no record as long as they succeed:
 
   /** A worker is about to register. `start` says where the supply begins, if the queue does not have one yet. */
-  registering?(queue: CollectionRef, start: Start): void;
+  registering?(queue: EngineRef, start: Start): void;
   /** The work that the extension has for free slots, or `undefined` if it does not supply this queue. */
   supply?(slots: FreeSlots): Supply | undefined;
   /** Completes a run that has no record, and returns false for any other run. */

@@ -14,8 +14,8 @@
 import { type Layout, layout } from "@mosaik/primitives/internal";
 import { encodeKey } from "../../../engine/encoding/key-format.ts";
 import {
-  type CollectionRef,
   collectionLayout,
+  type EngineRef,
   keyLayout,
   type ReadContext,
 } from "../../../engine/operation.ts";
@@ -30,7 +30,7 @@ import { queueKeys } from "../../queue/operations/records/queue-keys.ts";
 
 /** A queue that has to be told when this one is dropped, and the number of links that lead to it. */
 export interface Relative {
-  readonly queue: CollectionRef;
+  readonly queue: EngineRef;
   readonly links: number;
 }
 
@@ -87,17 +87,17 @@ export const relativeLayout: Layout<Relative> = layout.struct({
 });
 
 /** The key of a {@link Relative}, for the links with a prefix. */
-export function relativeKey(prefix: Key, { name }: CollectionRef): Key {
+export function relativeKey(prefix: Key, { name }: EngineRef): Key {
   return queueKeys.relative + prefix + encodeKey(name);
 }
 
 /** The queues with a job that waits for a child in this queue, or that a job of this queue waits for. */
 export function waitingRelatives(
-  queue: CollectionRef,
+  queue: EngineRef,
   context: Pick<ReadContext, "has" | "table">,
 ): string[] {
   const { relative, children, parent } = queueKeys;
-  const relatives = (prefix: Key): CollectionRef[] =>
+  const relatives = (prefix: Key): EngineRef[] =>
     [...context.table(queue).scan(prefixRange(relative + prefix))]
       .map(([, { value }]) => layout.decode(relativeLayout, value).queue)
       .filter((other) => context.has(other));

@@ -1,9 +1,9 @@
 import { MosaikError } from "@mosaik/primitives";
 import { layout } from "@mosaik/primitives/internal";
 import {
-  type CollectionRef,
   definedCollectionLayout,
   defineWrite,
+  type EngineRef,
   keyLayout,
   type WriteContext,
   type WriteOperation,
@@ -43,12 +43,12 @@ export interface ChildStart {
   /** The name of the child's record. */
   readonly name: Key;
   /** The queue of the child, with the bounds that it gets if it is new. */
-  readonly queue: CollectionRef;
+  readonly queue: EngineRef;
   /** Its `replace`, `unique` and `opensWindow` are ignored. */
   readonly job: NewJob;
 }
 
-function queueOf({ name, codec }: CollectionRef): CollectionRef {
+function queueOf({ name, codec }: EngineRef): EngineRef {
   return { name, kind: "queue", codec };
 }
 
@@ -167,7 +167,7 @@ function refuseIfCompensating(child: JobRecord): void {
 }
 
 /** Lets the other queues know that a queue is being dropped, if it has parents or children. */
-export function tellRelatives(table: Table, context: WriteContext, dropped: CollectionRef): void {
+export function tellRelatives(table: Table, context: WriteContext, dropped: EngineRef): void {
   const { parent, children } = queueKeys;
   for (const [own, theirs] of [
     [parent, children],

@@ -24,7 +24,7 @@ import { MosaikError } from "@mosaik/primitives";
 import { hashText, invariant } from "@mosaik/primitives/internal";
 import { reserveRetryMs } from "../../../config.ts";
 import { encodeKey } from "../../../engine/encoding/key-format.ts";
-import type { CollectionRef, ReadContext, WriteContext } from "../../../engine/operation.ts";
+import type { EngineRef, ReadContext, WriteContext } from "../../../engine/operation.ts";
 import {
   counterKey,
   type Key,
@@ -173,7 +173,7 @@ export function updateGroup(
  *
  * @throws `REJECTED` if the log has too many groups, and the errors of {@link offsetOf}.
  */
-export function attachGroup(queue: QueueWrite, { name, codec }: CollectionRef, start: Start): void {
+export function attachGroup(queue: QueueWrite, { name, codec }: EngineRef, start: Start): void {
   const names = parseGroupName(name);
   if (names === undefined || queue.head.feed !== null) return;
   // The ids of its jobs could be mistaken for offsets.

@@ -1,5 +1,5 @@
 import { MosaikError } from "@mosaik/primitives";
-import type { CollectionRef } from "../../../engine/operation.ts";
+import type { EngineRef } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";
 import type { Start } from "../../../items/log-start.ts";
 import type {
@@ -80,7 +80,7 @@ export class GroupExtension implements QueueExtension {
     if (key !== null) this.feed?.materializeByKey(key);
   }
 
-  registering(group: CollectionRef, start: Start): void {
+  registering(group: EngineRef, start: Start): void {
     attachGroup(this.#queue, group, start);
   }
 

@@ -3,9 +3,9 @@ import { type Layout, layout } from "@mosaik/primitives/internal";
 import { encodeKey } from "../../../engine/encoding/key-format.ts";
 import {
   type AnyOperation,
-  type CollectionRef,
   defineRead,
   defineWrite,
+  type EngineRef,
   noInput,
   type ReadContext,
   type ReadOperation,
@@ -153,7 +153,7 @@ export const deleteGroup: WriteOperation<null, ConsumerGroupStatus | undefined> 
 
 /** The status of a queue that is about to be dropped, or `undefined` if it is not a consumer group. */
 export function lastStatus(
-  group: CollectionRef,
+  group: EngineRef,
   context: Pick<ReadContext, "table">,
 ): ConsumerGroupStatus | undefined {
   const table = context.table(group);
@@ -228,11 +228,7 @@ export const groupOperations: readonly AnyOperation[] = [
  *
  * @throws `REJECTED` if it has workers, which would create it again and handle all events once more.
  */
-export function detachGroup(
-  table: ReadonlyTable,
-  context: WriteContext,
-  queue: CollectionRef,
-): void {
+export function detachGroup(table: ReadonlyTable, context: WriteContext, queue: EngineRef): void {
   const { feed, workers } = readQueueHead(table);
   const names = parseGroupName(queue.name);
   if (feed === null || names === undefined) return;

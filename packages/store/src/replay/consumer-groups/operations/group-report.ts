@@ -1,5 +1,5 @@
 import { decodeKey } from "../../../engine/encoding/key-format.ts";
-import type { CollectionRef, ReadContext } from "../../../engine/operation.ts";
+import type { EngineRef, ReadContext } from "../../../engine/operation.ts";
 import type { ReadonlyTable } from "../../../engine/table.ts";
 import { listIds } from "../../../jobs/queue/operations/reads/listing.ts";
 import { readJobRecord } from "../../../jobs/queue/operations/records/job-record.ts";
@@ -37,7 +37,7 @@ const examinedJobs = 64;
 
 /** Describes a queue as a consumer group, or returns `undefined` if it is an ordinary queue. */
 export function describeGroup(
-  queue: CollectionRef,
+  queue: EngineRef,
   context: Pick<ReadContext, "level" | "now" | "table">,
 ): ConsumerGroupReport | undefined {
   const { now } = context;

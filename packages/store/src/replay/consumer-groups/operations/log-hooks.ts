@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { CollectionRef, ReadContext, WriteContext } from "../../../engine/operation.ts";
+import type { EngineRef, ReadContext, WriteContext } from "../../../engine/operation.ts";
 import {
   type Entry,
   type Key,
@@ -26,7 +26,7 @@ import { readFirstWaiting } from "./key-cursors.ts";
 export function offerToGroups(
   table: Table,
   context: WriteContext,
-  log: CollectionRef,
+  log: EngineRef,
   bytes: number,
 ): void {
   // Dispatching copies the events for each group. If the copies could make the append exceed a quota, the groups'
@@ -48,7 +48,7 @@ export function offerToGroups(
 export function letGroupsCopy(
   table: Table,
   context: WriteContext,
-  log: CollectionRef,
+  log: EngineRef,
   blocks: readonly (readonly [Key, Entry])[],
 ): boolean {
   const last = blocks.at(-1);
@@ -82,7 +82,7 @@ export function letGroupsCopy(
 }
 
 /** The number of dead letters in all groups of a log. */
-export function countDeadLetters(log: CollectionRef, context: Pick<ReadContext, "table">): number {
+export function countDeadLetters(log: EngineRef, context: Pick<ReadContext, "table">): number {
   let deadLetters = 0;
   for (const name of readGroupNames(context.table(log)))
     deadLetters += readQueueHead(context.table(groupRef(log, name))).counts.failed;
@@ -90,6 +90,6 @@ export function countDeadLetters(log: CollectionRef, context: Pick<ReadContext, 
 }
 
 /** Drops the groups of a log that is being dropped. */
-export function dropGroups(table: Table, context: WriteContext, log: CollectionRef): void {
+export function dropGroups(table: Table, context: WriteContext, log: EngineRef): void {
   for (const name of readGroupNames(table)) context.drop(groupRef(log, name));
 }

@@ -1,4 +1,4 @@
-import type { CollectionRef, WriteContext } from "../../../engine/operation.ts";
+import type { EngineRef, WriteContext } from "../../../engine/operation.ts";
 import { counterKey, type Table } from "../../../engine/table.ts";
 import { offerToGroups } from "../../consumer-groups/operations/log-hooks.ts";
 import type { Block } from "./blocks.ts";
@@ -12,7 +12,7 @@ export function appendBlocks<Event>(
   batches: Iterable<readonly Event[]>,
   encode: (block: Block<Event>) => Uint8Array,
   context: WriteContext,
-  log: CollectionRef,
+  log: EngineRef,
 ): void {
   const bytesBefore = head.bytes;
   head.createdIn ||= context.version;

@@ -7,7 +7,7 @@
  */
 
 import { type Layout, layout } from "@mosaik/primitives/internal";
-import type { CollectionRef, WriteContext } from "../../../engine/operation.ts";
+import type { EngineRef, WriteContext } from "../../../engine/operation.ts";
 import type { Key, Table } from "../../../engine/table.ts";
 import { counterLayout } from "../../../items/fields.ts";
 import { logLimits } from "./limits.ts";
@@ -42,7 +42,7 @@ export function recordAtFirstLevel(
   table: Table,
   { source, sequence, events }: RecordedItems,
   context: WriteContext,
-  log: CollectionRef,
+  log: EngineRef,
 ): Recorded {
   const stored = table.get(logKeys.source + source)?.value;
   const mark = stored ? layout.decode(firstMarkLayout, stored) : { next: 0, gapEnd: 0, missed: 0 };

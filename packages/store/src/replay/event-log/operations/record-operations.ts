@@ -5,8 +5,8 @@ import { MosaikError } from "@mosaik/primitives";
 import { layout } from "@mosaik/primitives/internal";
 import { decodeKey, encodeKey } from "../../../engine/encoding/key-format.ts";
 import {
-  type CollectionRef,
   defineWrite,
+  type EngineRef,
   type WriteContext,
   type WriteOperation,
 } from "../../../engine/operation.ts";
@@ -183,7 +183,7 @@ function appendRecorded(
   table: Table,
   events: readonly RecordedEvent[],
   context: WriteContext,
-  log: CollectionRef,
+  log: EngineRef,
 ): void {
   if (events.length === 0) return;
   const blocks = inRecordedBlocks(events);

@@ -1,5 +1,5 @@
 import { budgets, costs } from "../../../config.ts";
-import type { CollectionRef, WriteContext } from "../../../engine/operation.ts";
+import type { EngineRef, WriteContext } from "../../../engine/operation.ts";
 import { type Entry, type Key, noValue, type Table, valueLength } from "../../../engine/table.ts";
 import { letGroupsCopy } from "../../consumer-groups/operations/log-hooks.ts";
 import { logLimits } from "./limits.ts";
@@ -26,7 +26,7 @@ export function applyRetention(
   table: Table,
   head: LogHead,
   context: WriteContext,
-  log: CollectionRef,
+  log: EngineRef,
 ): void {
   const { due, nextAt } = findDueBlocks(table, head, context.now);
   const mayRemove = letGroupsCopy(table, context, log, due);

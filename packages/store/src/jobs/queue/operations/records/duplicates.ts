@@ -15,8 +15,8 @@ import { MosaikError } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/internal";
 import { encodeKey } from "../../../../engine/encoding/key-format.ts";
 import {
-  type CollectionRef,
   defineRead,
+  type EngineRef,
   keyLayout,
   type ReadOperation,
   type Requirement,
@@ -84,7 +84,7 @@ const signalWindowLayout = layout.struct({ number: layout.uint64, discardedIn: l
 const sentSignalLayout = layout.struct({ version: layout.uint64, fingerprint: fingerprintLayout });
 
 /** What a write needs to send a signal, and to compare it with its original. */
-export function needsToSignal({ signalId }: SentSignal, queue: CollectionRef): Requirement[] {
+export function needsToSignal({ signalId }: SentSignal, queue: EngineRef): Requirement[] {
   return [need(queue, "manage"), ...needsToCompare([{ opensWindow: signalId !== null }], queue)];
 }
 

@@ -10,10 +10,10 @@
 import { MosaikError, superjsonCodec } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/internal";
 import {
-  type CollectionRef,
   collectionLayout,
   definedCollectionLayout,
   defineWrite,
+  type EngineRef,
   type WriteContext,
   type WriteOperation,
 } from "../../../../engine/operation.ts";
@@ -33,7 +33,7 @@ import { queueKeys } from "./queue-keys.ts";
 /** The route of a queue's failure notices. */
 export interface FailureRoute {
   readonly source: string;
-  readonly target: CollectionRef;
+  readonly target: EngineRef;
   /** The `totalTimeoutMs` in the definition of the target. */
   readonly deadlineMs?: number | undefined;
   /** The `interrupted` that a definition of the target has stated last. */
@@ -53,7 +53,7 @@ const routeLayout: Layout<FailureRoute> = layout.struct({
  */
 export const routeFailures: WriteOperation<
   {
-    readonly target: CollectionRef;
+    readonly target: EngineRef;
     readonly deadlineMs?: number | null | undefined;
     readonly interrupted?: "retry" | "fail" | undefined;
   } | null,
@@ -133,7 +133,7 @@ function endRoute(table: Table, context: WriteContext): void {
   context.table(route.target).delete(sourceKey(route.source));
 }
 
-function refuseChain(table: ReadonlyTable, { name }: CollectionRef): void {
+function refuseChain(table: ReadonlyTable, { name }: EngineRef): void {
   if (readFailureRoute(table) === undefined || readFailureSources(table, 1).length === 0) return;
   const message =
     `"${name}" would both send and receive failure notices, which could go round in a circle, so nothing was ` +

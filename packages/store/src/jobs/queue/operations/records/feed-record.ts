@@ -1,11 +1,11 @@
 import { type Layout, layout } from "@mosaik/primitives/internal";
-import { type CollectionRef, collectionLayout, keyLayout } from "../../../../engine/operation.ts";
+import { collectionLayout, type EngineRef, keyLayout } from "../../../../engine/operation.ts";
 import type { Key } from "../../../../engine/table.ts";
 import { counterLayout } from "../../../../items/fields.ts";
 
 /** What the queue of a consumer group knows about its log. */
 export interface FeedRecord {
-  readonly log: CollectionRef;
+  readonly log: EngineRef;
   /** The offset of the next event that the group takes. */
   cursor: number;
   /** The number of events that the retention has removed before the group could handle them. */

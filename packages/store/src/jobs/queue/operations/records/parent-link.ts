@@ -1,5 +1,5 @@
 import { type Layout, layout } from "@mosaik/primitives/internal";
-import { type CollectionRef, collectionLayout, keyLayout } from "../../../../engine/operation.ts";
+import { collectionLayout, type EngineRef, keyLayout } from "../../../../engine/operation.ts";
 import { counterKey, type Key, type ReadonlyTable } from "../../../../engine/table.ts";
 import { counterLayout } from "../../../../items/fields.ts";
 import type { JobRecord } from "./job-record.ts";
@@ -7,7 +7,7 @@ import { queueKeys } from "./queue-keys.ts";
 
 /** A job of any queue. Its order tells it apart from other jobs that have had its id. */
 export interface JobRef {
-  readonly queue: CollectionRef;
+  readonly queue: EngineRef;
   readonly id: Key;
   readonly order: number;
 }

@@ -8,8 +8,8 @@ import {
 } from "@mosaik/primitives/internal";
 import { decodeKey } from "../../../../engine/encoding/key-format.ts";
 import {
-  type CollectionRef,
   defineWrite,
+  type EngineRef,
   keyLayout,
   type Requirement,
   type WriteContext,
@@ -190,7 +190,7 @@ function keysOfJobs(jobs: readonly NewJob[]): Key[] {
 }
 
 /** Replacing a job removes it, and it may be the job of another node, so that takes more than the right to add. */
-function needsToAdd(jobs: readonly NewJob[], queue: CollectionRef): Requirement[] {
+function needsToAdd(jobs: readonly NewJob[], queue: EngineRef): Requirement[] {
   return [need(queue, jobs.some(({ replace }) => replace) ? "manage" : "add")];
 }
 
@@ -198,7 +198,7 @@ function enqueueAll(
   table: Table,
   jobs: readonly NewJob[],
   context: WriteContext,
-  collection: CollectionRef,
+  collection: EngineRef,
   found?: Originals,
 ): (AddReceipt | Duplicate)[] {
   for (const job of jobs) checkIdOwner(job, collection, context);
@@ -246,7 +246,7 @@ export function scheduleNameIn(id: Key): string | undefined {
 }
 
 /** @throws `INVALID_VALUE` if a client has chosen an id that belongs to a schedule of the queue. */
-export function checkIdOwner(job: NewJob, queue: CollectionRef, context: WriteContext): void {
+export function checkIdOwner(job: NewJob, queue: EngineRef, context: WriteContext): void {
   const name = scheduleNameIn(job.id);
   if (name === undefined || job.settings?.scheduledMs !== undefined) return;
   if (!findSchedule(context.table(schedulesCollection), scheduleId(queue.name, name))) return;

@@ -1,6 +1,6 @@
 import { invariant, layout } from "@mosaik/primitives/internal";
 import { decodeKey } from "../../../../engine/encoding/key-format.ts";
-import type { CollectionRef, Kind, WriteContext } from "../../../../engine/operation.ts";
+import type { EngineRef, Kind, WriteContext } from "../../../../engine/operation.ts";
 import {
   counterKey,
   type Key,
@@ -63,7 +63,7 @@ export interface QueueKind extends Kind {
 
 /** What one queue has to tell another, or itself, later in the same operation. */
 export interface QueueNotice {
-  readonly queue: CollectionRef;
+  readonly queue: EngineRef;
   deliver(queue: QueueWrite): void;
 }
 

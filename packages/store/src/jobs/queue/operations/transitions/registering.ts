@@ -7,8 +7,8 @@ import {
   readLease,
 } from "../../../../engine/lock/lease-operations.ts";
 import {
-  type CollectionRef,
   defineWrite,
+  type EngineRef,
   type WriteContext,
   type WriteOperation,
   type WriteWarning,
@@ -99,7 +99,7 @@ export const changeWorkerLease: WriteOperation<
 });
 
 /** Returns the duration of a lease. Without a lease for this very queue, nothing would ever remove a worker. */
-function checkWorkerLease(id: string, collection: CollectionRef, context: WriteContext): number {
+function checkWorkerLease(id: string, collection: EngineRef, context: WriteContext): number {
   const leases = context.table(leasesCollection);
   const entry = findOwnLease(leases, { id, collection, key: "" }, context);
   if (entry !== undefined) return readLease(entry).leaseMs;
