@@ -38,7 +38,12 @@ export const settings = {
 } as const;
 
 /** The limits of a seed with {@link Plan.hasLowLimits}. The number of cursors that may overflow at level 2 stays. */
-export const lowLimits = { cursorOffsets: 4, pageRuns: 3, passedEvents: 128, scannedEvents: 512 } as const;
+export const lowLimits = {
+  cursorOffsets: 4,
+  pageRuns: 3,
+  passedEvents: 128,
+  scannedEvents: 512,
+} as const;
 
 const failovers: readonly FaultName[] = [
   "kill-leader",
