@@ -42,7 +42,7 @@ export async function play(stage: Stage, { earlier, later, one, other }: Cast): 
     ok(pending > 5_000 + 64 * 512, `only ${pending} events wait for their keys`);
   });
   await second.run(discard);
-  // COMPAT(9b0124bb5): its level has the limit of 64 overflowing cursors.
+  // COMPAT(9b0124bb5): at its level, the group has stopped before the healthy key. A later level has no such limit.
   strictEqual(await before.run(levelOf), 2);
   deepStrictEqual(await first.run(handledEvents), {});
 
