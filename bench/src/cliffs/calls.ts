@@ -5,6 +5,8 @@ export interface Place {
   readonly secret?: string;
   readonly dir?: string;
   readonly data?: false;
+  /** Set for a node that would otherwise warn of thousands of failures. */
+  readonly isSilent?: true;
 }
 
 interface Call<Ask, Answer = void> {

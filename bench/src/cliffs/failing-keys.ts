@@ -12,8 +12,8 @@ export function besideFailingKeys(
 ): (site: Site<Calls>, scale: number) => Promise<Figures> {
   return async (site, scale) => {
     const { add } = createNetwork(site);
-    await add("data-node", { dir: join(site.folder, "data") });
-    const client = await add("client");
+    const dataNode = await add("data-node", { dir: join(site.folder, "data") });
+    const client = await add("client", { isSilent: true });
     await client.call("startWebhooks", null);
     const [keys, count] = [failingKeys * scale, 20_000 * scale];
     await client.call("deliver", count, timeoutMs);
@@ -22,11 +22,13 @@ export function besideFailingKeys(
     if (keys > 0) {
       // The first event of a key fails, and the group keeps a copy of it. The others wait in the log.
       const failedBytes = await client.call("pileUp", { keys, eventsPerKey: 1 }, timeoutMs);
+      const cpuBeforeUs = await dataNode.call("cpuUs", null);
       const bytes = await client.call("pileUp", { keys, eventsPerKey }, timeoutMs);
       const waitingEvents = keys * eventsPerKey;
       stored = {
         waitingEvents,
         waitingEventBytes: (bytes - failedBytes) / waitingEvents,
+        waitingEventCpuUs: ((await dataNode.call("cpuUs", null)) - cpuBeforeUs) / waitingEvents,
         failingKeyBytes: failedBytes / keys,
       };
     }

@@ -12,7 +12,7 @@ export const timeoutMs = 600_000;
 interface Network {
   add(
     role: "client" | "data-node" | "member",
-    place?: Pick<Place, "dir" | "data">,
+    place?: Pick<Place, "dir" | "data" | "isSilent">,
   ): Promise<Child<Calls>>;
   /** Runs `mosaik`, and returns the seconds from its start to its end. */
   timeCommand(...words: string[]): Promise<number>;

@@ -41,10 +41,16 @@ export async function startWebhooks(node: Node): Promise<WebhookAnswers> {
     { concurrency: 16 },
   );
 
-  async function untilPending(events: number): Promise<void> {
-    for (let [most, sinceMs] = [0, performance.now()]; most < events; await sleep(50)) {
-      const pending = (await group.status())?.pending ?? 0;
-      if (pending > most) [most, sinceMs] = [pending, performance.now()];
+  /** Waits until the group has passed so many events of failing keys, and returns the bytes that it stores. */
+  async function bytesWithPending(events: number): Promise<number> {
+    for (let [most, sinceMs] = [0, performance.now()]; ; await sleep(50)) {
+      const [collections, status] = await Promise.all([node.data.list(), group.status()]);
+      const { pending = 0, running = 0 } = status ?? {};
+      const stored = collections.find(({ name }) => name.endsWith(`#${groupName}`));
+      // A running event has a further copy, on its way to the worker.
+      if (stored !== undefined && pending === events) return stored.bytes;
+      if (pending > most || pending + running === events)
+        [most, sinceMs] = [pending, performance.now()];
       assert(performance.now() - sinceMs < stoppedMs, `the group has stopped at ${most} events`);
     }
   }
@@ -62,12 +68,7 @@ export async function startWebhooks(node: Node): Promise<WebhookAnswers> {
         );
       });
       piledUp += count;
-      // The first event of each key may be running instead.
-      await untilPending(piledUp - keys);
-      while (((await group.status())?.nextOffset ?? 0) < piledUp + counts.appended) await sleep(50);
-      const stored = (await node.data.list()).find(({ name }) => name.endsWith(`#${groupName}`));
-      assert(stored !== undefined, "the group is not listed");
-      return stored.bytes;
+      return bytesWithPending(piledUp);
     },
     async deliver(count) {
       const [beganMs, failuresBefore] = [performance.now(), counts.failures];

@@ -1,5 +1,5 @@
 // A process of any case. It loads the machine only if its case needs it.
-import { createNode, type Node } from "mosaik";
+import { createNode, type Node, silentLogger } from "mosaik";
 import type { Answers } from "../processes/calls.ts";
 import { serveCalls } from "../processes/serve.ts";
 import type { BankAnswers } from "./bank.ts";
@@ -13,9 +13,10 @@ let bank: BankAnswers;
 let webhooks: WebhookAnswers;
 const writing = new AbortController();
 
-function startNode(place: Place): Promise<Node> {
+function startNode({ isSilent, ...place }: Place): Promise<Node> {
   const data = place.dir !== undefined && place.data !== false && { founders: 1 };
-  return createNode({ listen: ["127.0.0.1:0"], mdns: false, ...place, ...data });
+  const log = isSilent && { log: silentLogger };
+  return createNode({ listen: ["127.0.0.1:0"], mdns: false, ...place, ...data, ...log });
 }
 
 const answers: Answers<Calls> = {

@@ -32,6 +32,7 @@ export const labels: Readonly<Record<string, string>> = {
   failuresPerSecond: "Failed attempts of the other keys per second meanwhile",
   waitingEvents: "Events that wait for their keys",
   waitingEventBytes: "Bytes that the group stores for each waiting event",
+  waitingEventCpuUs: "Data node CPU time to append and pass each, with the retries meanwhile (µs)",
   failingKeyBytes: "Bytes that it stores for the failed event of each key",
 
   // recording
