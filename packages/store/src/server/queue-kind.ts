@@ -64,9 +64,12 @@ import {
   detachGroup,
   findBlockingEvent,
   groupOperations,
-  lastStatus,
+  statusOfGroup,
 } from "../replay/consumer-groups/operations/group-operations.ts";
+import { getOverview } from "../replay/consumer-groups/operations/group-overview.ts";
 import { continueSeek } from "../replay/consumer-groups/operations/group-seek.ts";
+import { getGroupEvent, readGroupPage } from "../replay/consumer-groups/operations/key-listing.ts";
+import { removeKey } from "../replay/consumer-groups/operations/key-removal.ts";
 
 /** A job queue, with its workflows and consumer groups. It has no plain writes, because its entries only make sense together. */
 export const queueKind: QueueKind = {
@@ -108,6 +111,10 @@ export const queueKind: QueueKind = {
     listSteps,
     startChild,
     ...groupOperations,
+    getOverview,
+    readGroupPage,
+    getGroupEvent,
+    removeKey,
     ...boundWrites,
     findBlockingJob,
     findBlockingEvent,
@@ -124,7 +131,7 @@ export const queueKind: QueueKind = {
     const table = context.table(queue);
     const { waiting, delayed, running, sleeping, declined, failed } = readQueueHead(table).counts;
     const unfinished = waiting + delayed + running + sleeping + declined;
-    return { entries: lastStatus(queue, context)?.lag ?? unfinished, deadLetters: failed };
+    return { entries: statusOfGroup(queue, context)?.lag ?? unfinished, deadLetters: failed };
   },
   dropping: (table, context, queue) => {
     dropFailureRoute(table, context);

@@ -60,8 +60,10 @@ import {
 } from "./job-format.ts";
 import { queueLimits } from "./operations/limits.ts";
 import {
+  type JobPage,
   type JobSource,
   type ListingPlace,
+  type PageQuery,
   readJobIds,
   readJobPage,
 } from "./operations/reads/listing.ts";
@@ -492,7 +494,10 @@ export class BaseQueue<Value, Result, Input> {
     let jobs: Job<Value | undefined, Result>[];
     // A read examines only some of the jobs of a key, and an empty page would look like the end.
     do {
-      const page = await this.#run(readJobPage, { sources, start, reverse, limit }, options);
+      const page = await this.readPage(
+        { sources, start, reverse, limit },
+        { signal: options?.signal },
+      );
       jobs = page.items.map((stored) => this.#format.listedJob(stored));
       start = page.next;
     } while (jobs.length === 0 && start !== undefined);
@@ -842,6 +847,11 @@ export class BaseQueue<Value, Result, Input> {
     return this.#setMode("resume()", "running", options);
   }
 
+  /** @internal A consumer group also lists events that have no job record. */
+  protected readPage(query: PageQuery, options: WaitOptions): Promise<JobPage> {
+    return this.#client.run(call(this.#queue, readJobPage, query), options);
+  }
+
   async *#list(
     sources: readonly JobSource[],
     limit: number,
@@ -850,8 +860,7 @@ export class BaseQueue<Value, Result, Input> {
     const reading = { signal: options?.signal, pageReader: {} };
     let start: ListingPlace | undefined;
     for (let left = limit; left > 0; ) {
-      const page = call(this.#queue, readJobPage, { sources, start, limit: left });
-      const { items, next } = await this.#client.run(page, reading);
+      const { items, next } = await this.readPage({ sources, start, limit: left }, reading);
       for (const stored of items) yield this.#format.listedJob(stored);
       if (next === undefined) return;
       left -= items.length;

@@ -10,6 +10,8 @@ import { collectionNameMax } from "../../config.ts";
 import { type CollectionRef, call, type Operation } from "../../engine/operation.ts";
 import { checkNoSeparator } from "../../engine/spaces/names.ts";
 import type { Key } from "../../engine/table.ts";
+import { itemLimits } from "../../items/limits.ts";
+import { encodeName } from "../../items/names.ts";
 import { hideStack } from "../../jobs/error-stack.ts";
 import { oneWrite } from "../../jobs/queue/batches.ts";
 import { decodeJobId } from "../../jobs/queue/job-format.ts";
@@ -24,17 +26,13 @@ import type { ConsumerGroupStatus, EventStart } from "../event-log/event-api.ts"
 import { decodeName, type EventFormat, readStart } from "../event-log/event-format.ts";
 import { groupRef } from "../event-log/group-names.ts";
 import { logLimits } from "../event-log/operations/limits.ts";
-import { getLog } from "../event-log/operations/log-operations.ts";
+import { discardEventsOfKey } from "./discard-key.ts";
 import { gapOf } from "./gaps.ts";
 import type { DeadLetter, SeekResult } from "./group-api.ts";
+import { readGroupStatus } from "./group-status.ts";
 import { missingBeforeIn } from "./operations/event-settings.ts";
 import { jobIdOf } from "./operations/feed.ts";
-import {
-  consumerGroupStatus,
-  deleteGroup,
-  getProgress,
-  moveGroup,
-} from "./operations/group-operations.ts";
+import { deleteGroup, moveGroup } from "./operations/group-operations.ts";
 
 /** Returns the queue of a group. @throws `TypeError` or `RangeError` if a text cannot be the name of a group. */
 export function groupOf(log: CollectionRef, name: string): CollectionRef {
@@ -82,11 +80,7 @@ export class ConsumerGroup<Value> {
   /** Reads how far the group has come. The result is `undefined` if there is no such group. */
   async status(options?: WaitOptions): Promise<ConsumerGroupStatus | undefined> {
     checkOptions("status()", options, waitOptions);
-    const [{ head }, progress] = await Promise.all([
-      this.#client.run(call(this.#log, getLog, null), options),
-      this.#client.run(call(this.#queue, getProgress, null), options),
-    ]);
-    return progress && consumerGroupStatus(this.name, progress, head);
+    return await readGroupStatus(this.#client, this.#log, this.name, options);
   }
 
   /** Yields the dead letters that the group has, in the order in which they have failed. */
@@ -133,6 +127,34 @@ export class ConsumerGroup<Value> {
       logLimits.discardedEvents,
     );
     return removed.flat().map(({ id }) => Number(decodeJobId(id)));
+  }
+
+  /**
+   * Gives up all events with a key that the log has now: dead letters, pending and running events, and those that the
+   * group has not come to. No waiting event of the key starts meanwhile, and other keys go on. The signal of a running
+   * handler aborts with `JOB_CANCELLED`. Later events with the key are handled as usual.
+   *
+   * The events stay in the log, so after a {@link seek} the group handles those from its new position on. If the
+   * retention overtakes the group, its gap includes the discarded events that it had not come to.
+   *
+   * A long backlog takes several writes. If the call fails between them, only the earliest events are gone, and the key
+   * goes on after 30 seconds. Call it again to discard the rest.
+   *
+   * @returns The offsets of the events that were given up, in rising order.
+   * @throws `UNSUPPORTED` while the space is below level 3. Nothing is discarded then.
+   * @example
+   * ```ts
+   * const logins = await node.open(defineEventLog("logins", { schema: z.string() }));
+   * const offsets = await logins.consumerGroup("audit").discardKey("ann");
+   * console.warn(`${offsets.length} logins will not be audited`);
+   * ```
+   */
+  async discardKey(key: string, options?: WaitOptions): Promise<number[]> {
+    checkOptions("discardKey()", options, waitOptions);
+    const encoded = encodeName("the key of discardKey()", key, itemLimits.keyLength);
+    const selection = { key: encoded, sparesDeadLetters: false };
+    const removed = await discardEventsOfKey(this.#client, this.#queue, selection, options);
+    return removed.map(({ offset }) => offset);
   }
 
   /**

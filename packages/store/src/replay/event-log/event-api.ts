@@ -115,6 +115,13 @@ export interface ReadEventsOptions extends WaitOptions {
   readonly onGap?: ((gap: EventGap) => void | PromiseLike<void>) | undefined;
 }
 
+/** A key whose events wait in a consumer group, because an earlier event with that key has not finished. */
+export interface WaitingKey {
+  readonly key: string;
+  /** The number of its events that wait in the log. It leaves out those that the group has not come to. */
+  readonly waiting: number;
+}
+
 /** A consumer group at a glance. */
 export interface ConsumerGroupStatus {
   readonly name: string;
@@ -130,6 +137,11 @@ export interface ConsumerGroupStatus {
   /** The number of events that the retention has removed before the group came to them. */
   readonly missed: number;
   readonly workers: number;
+  /**
+   * The ten keys with the most waiting events, longest first. Among thousands of waiting keys, one may give way to a key
+   * with nearly as many. It is absent while the space is below level 3, and in the result of a deletion.
+   */
+  readonly waitingKeys?: readonly WaitingKey[];
 }
 
 /** An event log at a glance. */

@@ -16,10 +16,7 @@ import type { JobWorker } from "../../jobs/worker/worker-api.ts";
 import { ConsumerGroup, groupOf } from "../consumer-groups/consumer-group.ts";
 import { startEventWorker } from "../consumer-groups/event-worker.ts";
 import type { EventHandler, WorkEventsOptions } from "../consumer-groups/group-api.ts";
-import {
-  consumerGroupStatus,
-  getProgress,
-} from "../consumer-groups/operations/group-operations.ts";
+import { readGroupStatus } from "../consumer-groups/group-status.ts";
 import { StreamRecorder } from "../recorder/recorder.ts";
 import type {
   EventLogSettings,
@@ -215,11 +212,9 @@ export class EventLog<Value, Input = Value> {
       }),
     ]);
     const groups = await Promise.all(
-      names.map(async (name) => {
-        const reading = call(groupRef(this.#log, name), getProgress, null);
-        const progress = await this.#client.run(reading, options);
-        return progress === undefined ? [] : [consumerGroupStatus(name, progress, head)];
-      }),
+      names.map(
+        async (name) => (await readGroupStatus(this.#client, this.#log, name, options)) ?? [],
+      ),
     );
     const { first, next, bytes } = head;
     return { firstOffset: first, nextOffset: next, bytes, missingItems, groups: groups.flat() };

@@ -33,6 +33,7 @@ export type {
   LoggedEvent,
   LogRetention,
   ReadEventsOptions,
+  WaitingKey,
 } from "./event-api.ts";
 export type { EventLog } from "./event-log.ts";
 export type { AppendResult } from "./operations/log-operations.ts";

@@ -1,4 +1,5 @@
 import { type Codec, fail, MosaikError, type Schema } from "@mosaik/primitives";
+import { invariant } from "@mosaik/primitives/internal";
 import type { Executor, KeyspaceClient } from "../../client/client.ts";
 import type { CollectionDefinition } from "../../client/definition.ts";
 import type { ClientHolder } from "../../client/keyspace.ts";
@@ -16,8 +17,10 @@ import type { CollectionKey } from "../../engine/encoding/key-format.ts";
 import { findCodec } from "../../engine/encoding/value-format.ts";
 import type { CollectionRef } from "../../engine/operation.ts";
 import { queueDefinition } from "../../jobs/define-queue.ts";
+import { queueFormats } from "../../jobs/queue/job-format.ts";
 import type { Queue } from "../../jobs/queue-handle.ts";
 import type { ConsumerGroup } from "../../replay/consumer-groups/consumer-group.ts";
+import { GroupJobs } from "../../replay/consumer-groups/group-jobs.ts";
 import { EventFormat } from "../../replay/event-log/event-format.ts";
 import { EventLog } from "../../replay/event-log/event-log.ts";
 import { parseGroupName } from "../../replay/event-log/group-names.ts";
@@ -50,7 +53,7 @@ export type Opened = {
   | { readonly kind: "event-log"; readonly handle: NamedLog }
   | {
       readonly kind: "consumer-group";
-      /** The events that the group has taken, and its dead letters, as jobs whose ids are their offsets. */
+      /** Its events and its dead letters, as jobs whose ids are their offsets. */
       readonly handle: NamedQueue;
       readonly group: ConsumerGroup<unknown>;
     }
@@ -124,9 +127,11 @@ export async function openByName(
         result: anyValue,
         codec,
       });
-      const handle = definition.createHandle(client);
       const names = parseGroupName(name);
-      if (names === undefined) return { ...stored, kind, handle };
+      if (names === undefined) return { ...stored, kind, handle: definition.createHandle(client) };
+      const format = queueFormats.get(definition);
+      invariant(format !== undefined, "each definition of a queue has a format");
+      const handle = new GroupJobs(client, { name, kind, codec: found.codec, space }, format);
       const group = logOf(names.log).consumerGroup(names.group);
       return { ...stored, kind: "consumer-group", handle, group };
     }

@@ -5,7 +5,8 @@
  * 1. The group takes an event from the log only when a worker has a free slot. Its backlog stays in the log, and the
  *    group stores only its cursor, which is the offset of the next event.
  * 2. Each event before that offset has been handled, is in flight, is a job, or waits in the cursor of its key (see
- *    key-cursors.ts). A gap is a job too.
+ *    key-cursors.ts). A gap is a job too. The group passes over the events that were removed ahead of it (see
+ *    removed-keys.ts).
  * 3. An in-flight event is in its first run, and has no job record. Most events complete in that run, and never need a
  *    record. Before anything else happens to such an event, it is materialized: it is stored as a running job.
  * 4. When a key is free, the first events of its cursor are dispatched to one worker as a batch. The worker starts each
@@ -72,6 +73,7 @@ import {
   startOf,
 } from "./key-cursors.ts";
 import { type FoundEvent, LogEvents } from "./log-events.ts";
+import { RemovedKeys } from "./removed-keys.ts";
 
 /** The methods of a write that check whether the key space has room for more bytes. */
 type QuotaCheck = Pick<WriteContext, "hasRoom" | "hasGroupReserve">;
@@ -213,6 +215,7 @@ export class GroupFeed {
   readonly #log: ReadonlyTable;
   readonly #events: LogEvents;
   #logHead: LogHead | undefined;
+  #removedKeys: RemovedKeys | undefined;
   /** The key hashes of the in-flight events. Hashes are never removed, so a match has to be confirmed. */
   #keyHashes: Set<number> | undefined;
   /** The events that this write has dispatched, and whose starts must be confirmed. Only a job record can note that. */
@@ -231,6 +234,12 @@ export class GroupFeed {
   get #head(): LogHead {
     this.#logHead ??= readLogHead(this.#log);
     return this.#logHead;
+  }
+
+  /** It is read only by a write that needs it. */
+  get removedKeys(): RemovedKeys {
+    this.#removedKeys ??= new RemovedKeys(this.#queue.table, this.#queue.context);
+    return this.#removedKeys;
   }
 
   /** Whether the retention has removed events that the group has not come to. */
@@ -276,13 +285,14 @@ export class GroupFeed {
     return this.#saveWaiting(end, freedBytes) && this.#copyRewound(end, freedBytes);
   }
 
-  /** Gives the next event to a worker. If its key is taken, it waits in a cursor instead, and the result is `undefined`. */
+  /** Gives the next event to a worker. The result is `undefined` if it was removed, or waits in a cursor because its key is taken. */
   takeNext(worker: number): JobAssignment | undefined {
     const offset = this.#record.cursor++;
     this.#dropPassedMarkers();
     const found = this.#events.at(offset);
     const { key } = found.event;
     if (key !== undefined) {
+      if (this.removedKeys.pass(key, offset)) return undefined;
       const cursor = this.cursors.find(key);
       if ((cursor !== undefined && sizeOf(cursor) > 0) || this.#awaitKey(key))
         return void this.cursors.push(key, offset);
@@ -401,6 +411,7 @@ export class GroupFeed {
     const wasAtLimit = this.#isAtCursorLimit;
     const { context } = this.#queue;
     this.cursors.store();
+    this.#removedKeys?.store(this.#record.cursor);
     if (wasAtLimit && this.hasNext) this.#queue.wakeBy(context.now);
     if (this.#record.cursors.overflows > 0 && context.level >= pagedLevel)
       this.#queue.wakeBy(context.now + logLimits.conversionPauseMs);
@@ -652,6 +663,7 @@ export class GroupFeed {
     this.#record.missed += gapEnd - cursor;
     this.#record.cursor = gapEnd;
     this.#record.closedBefore = gapEnd;
+    this.removedKeys.forgetCount();
     const gap = { atMs, bytes: logLimits.overheadBytes, gapEnd };
     this.#addJob({ offset: cursor, event: { value: noValue }, facts: gap }, undefined);
   }
@@ -662,7 +674,9 @@ export class GroupFeed {
    */
   #copyNext(found: FoundEvent): void {
     this.#record.closedBefore = ++this.#record.cursor;
-    this.#addJob(found, undefined);
+    const { key } = found.event;
+    if (key === undefined || !this.removedKeys.pass(key, found.offset))
+      this.#addJob(found, undefined);
   }
 
   #count({ bytes }: InFlightEvent, sign: 1 | -1): void {
@@ -712,6 +726,6 @@ function offsetInId(id: Key): number | undefined {
 }
 
 /** The hash of a key. It is never 0, which stands for an event without a key. */
-function hashOf(key: Key): number {
+export function hashOf(key: Key): number {
   return hashText(key) >>> 0 || 1;
 }

@@ -38,6 +38,7 @@ import type { SeekResult } from "../group-api.ts";
 import { attachGroup, hasEventsToTake, holdsUpCursor, updateGroup } from "./feed.ts";
 import { feedOf } from "./group-extension.ts";
 import { beginSeek } from "./group-seek.ts";
+import { readRemovalSummary } from "./removed-keys.ts";
 
 /** How far a consumer group has come, as far as that can be told without its log. */
 export interface GroupProgress {
@@ -58,7 +59,8 @@ const progressLayout: Layout<GroupProgress> = layout.struct({
   workers: counterLayout,
 });
 
-const statusLayout: Layout<ConsumerGroupStatus> = layout.struct({
+/** The layout of a status without its keys. */
+export const statusLayout: Layout<Omit<ConsumerGroupStatus, "waitingKeys">> = layout.struct({
   name: layout.text(),
   nextOffset: counterLayout,
   lag: counterLayout,
@@ -79,16 +81,24 @@ export function readProgress(table: ReadonlyTable): GroupProgress | undefined {
   return { cursor, missed, running, pending, deadLetters: failed, workers };
 }
 
-/** The status of a group. The head of its log may be a little older than its progress. */
+/**
+ * The status of a group without its keys. The head of its log may be a little older than its progress.
+ *
+ * @param removed - how many of the events that it has not come to were removed with their keys.
+ */
 export function consumerGroupStatus(
   name: string,
   progress: GroupProgress,
   log: LogHead,
+  removed = 0,
 ): ConsumerGroupStatus {
   const { cursor, missed, running, pending, deadLetters, workers } = progress;
   const nextOffset = Math.max(cursor, log.first);
+  const isOvertaken = cursor < log.first;
+  // Nobody can tell how many of the removed events lie in a gap.
+  const ahead = Math.max(0, log.next - nextOffset - (isOvertaken ? 0 : removed));
   // A gap counts like an event, also before it has become a job.
-  const lag = Math.max(0, log.next - nextOffset) + running + pending + Number(cursor < log.first);
+  const lag = ahead + running + pending + Number(isOvertaken);
   return {
     name,
     nextOffset,
@@ -145,23 +155,24 @@ export const deleteGroup: WriteOperation<null, ConsumerGroupStatus | undefined> 
   input: noInput,
   output: layout.optional(statusLayout),
   run: (_table, _input, context, group) => {
-    const status = lastStatus(group, context);
+    const status = statusOfGroup(group, context);
     if (status !== undefined) context.drop(group);
     return status;
   },
 });
 
-/** The status of a queue that is about to be dropped, or `undefined` if it is not a consumer group. */
-export function lastStatus(
+/** The status of a queue without its keys, or `undefined` if it is not a consumer group. */
+export function statusOfGroup(
   group: EngineRef,
-  context: Pick<ReadContext, "table">,
+  context: Pick<ReadContext, "level" | "table">,
 ): ConsumerGroupStatus | undefined {
   const table = context.table(group);
   const { feed } = readQueueHead(table);
   const progress = readProgress(table);
   const names = parseGroupName(group.name);
   if (feed === null || progress === undefined || names === undefined) return undefined;
-  return consumerGroupStatus(names.group, progress, readLogHead(context.table(feed.log)));
+  const log = readLogHead(context.table(feed.log));
+  return consumerGroupStatus(names.group, progress, log, readRemovalSummary(table, context).events);
 }
 
 /**

@@ -12,9 +12,10 @@ import { jobIdOf } from "./feed.ts";
 import { consumerGroupStatus, readProgress } from "./group-operations.ts";
 import { countedSeeksLevel, readSeeks } from "./group-seek.ts";
 import { readFirstWaiting } from "./key-cursors.ts";
+import { readRemovalSummary } from "./removed-keys.ts";
 
 /** The status of a consumer group, with what tools and health checks need in addition. */
-export interface ConsumerGroupReport extends ConsumerGroupStatus {
+export interface ConsumerGroupReport extends Omit<ConsumerGroupStatus, "waitingKeys"> {
   readonly log: string;
   /**
    * How long ago the oldest event that it still has to handle was appended, in milliseconds; 0 if
@@ -49,7 +50,12 @@ export function describeGroup(
   if (feed === null || progress === undefined) return undefined;
   const log = context.table(feed.log);
   const head = readLogHead(log);
-  const status = consumerGroupStatus(names.group, progress, head);
+  const status = consumerGroupStatus(
+    names.group,
+    progress,
+    head,
+    readRemovalSummary(table, context).events,
+  );
   const { nextOffset } = status;
   const ageOf = (offset: number): number =>
     offset < head.next ? now - timeOfBlock(findBlock(log, offset)) : 0;

@@ -70,6 +70,7 @@ export function beginSeek(table: Table, context: WriteContext, start: Start): Se
     const fromOffset = Math.max(to, head.first);
     feed.cursor = to;
     feed.missed = 0;
+    feedOf(queue)?.removedKeys.forgetNotes();
     if (context.level >= countedSeeksLevel)
       table.put(queueKeys.seeks, layout.encode(counterLayout, readSeeks(table) + 1));
     // An earlier seek may be unfinished, so this seek takes over its remaining work.

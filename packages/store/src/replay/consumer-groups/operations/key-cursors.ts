@@ -40,14 +40,16 @@ import { counterLayout } from "../../../items/fields.ts";
 import type { CursorCounts } from "../../../jobs/queue/operations/records/feed-record.ts";
 import { queueKeys } from "../../../jobs/queue/operations/records/queue-keys.ts";
 import { logLimits } from "../../event-log/operations/limits.ts";
-import { LogEvents } from "./log-events.ts";
+import type { LogEvents } from "./log-events.ts";
 import {
   endOfOffsets,
   noOffsets,
   OffsetPages,
-  offsetsFrom,
+  type OffsetRange,
+  offsetsWithin,
   type PagedOffsets,
   pagedOffsetsLayout,
+  pagedOffsetsWithin,
 } from "./offset-pages.ts";
 
 /** The level from which cursors have pages. */
@@ -171,39 +173,25 @@ export function readLargestCursors(
 }
 
 /**
- * Lists up to `limit` offsets of the events that wait for a key, from the offset `from` on. `next` is the offset at
- * which to go on, or `undefined` at the end. An overflow range has to be looked up in the group's `log`, so the list may
- * be short or empty before the end.
+ * Iterates over the offsets in a range at which events wait for a key. Within an overflow range, it also yields the
+ * offsets of other keys' events, so the caller has to check the key in the log.
  */
-export function readWaitingOffsets(
+export function* readWaitingOffsets(
   table: ReadonlyTable,
   key: Key,
-  from: number,
-  limit: number,
-  log: ReadonlyTable,
-): { readonly offsets: number[]; readonly next: number | undefined } {
+  range: OffsetRange,
+): Generator<number> {
   const cursor = readCursor(table, key);
-  if (cursor === undefined) return { offsets: [], next: undefined };
-  const { overflow, paged } = cursor;
-  const offsets = cursor.offsets.filter((offset) => offset >= from);
-  if (offsets.length > limit) return { offsets: offsets.slice(0, limit), next: offsets[limit] };
-  if (overflow !== null) {
-    const events = new LogEvents(log);
-    const start = Math.max(from, overflow.from);
-    for (let offset = start, bytes = 0; offset < overflow.to; offset++) {
-      const hasScannedEnough =
-        offset - start >= logLimits.scannedEvents || bytes >= logLimits.listingScanBytes;
-      if (offsets.length === limit || hasScannedEnough) return { offsets, next: offset };
-      const { event } = events.at(offset);
-      bytes += event.value.length;
-      if (event.key === key && table.get(discardedKey(offset)) === undefined) offsets.push(offset);
-    }
+  if (cursor === undefined) return;
+  const { offsets, overflow, paged } = cursor;
+  function* inOverflow(): Generator<number> {
+    for (const offset of offsetsWithin(overflow === null ? [] : [overflow], range))
+      if (table.get(discardedKey(offset)) === undefined) yield offset;
   }
-  for (const offset of paged === null ? [] : offsetsFrom(table, key, paged, from)) {
-    if (offsets.length === limit) return { offsets, next: offset };
-    offsets.push(offset);
-  }
-  return { offsets, next: undefined };
+  const listed = offsets.map((from) => ({ from, to: from + 1 }));
+  const inPages = paged === null ? [] : pagedOffsetsWithin(table, key, paged, range);
+  const parts = [offsetsWithin(listed, range), inOverflow(), inPages];
+  for (const part of range.reverse ? parts.reverse() : parts) yield* part;
 }
 
 /** The limit of its cursors that keeps a group from taking further events from its log, if it has reached one. */
@@ -334,24 +322,21 @@ export class KeyCursors {
   }
 
   /**
-   * Removes the events that wait for a key, oldest first, as far as this write can. With `end`, it leaves the events from
-   * that offset on, so that a removal over several writes spares what is appended in the meantime.
+   * Removes the events before the offset `end` that wait for a key, oldest first, and adds their offsets to `removed`.
+   * Returns false if a later write has to continue.
    */
-  removeWaiting(
-    key: Key,
-    end: number = Number.POSITIVE_INFINITY,
-  ): { readonly removed: number; readonly hasMore: boolean } {
+  removeWaiting(key: Key, end: number, removed: number[]): boolean {
     const cursor = this.find(key);
-    if (cursor === undefined) return { removed: 0, hasMore: false };
-    const before = this.#counts.events;
+    if (cursor === undefined) return true;
     while (startOf(cursor) < end) {
-      if (cursor.offsets.length > 0) this.shift(cursor);
-      else if (cursor.overflow !== null) {
-        if (this.peek(cursor) === undefined) break;
-      } else if (this.mayStep()) this.#counts.events -= this.#pagesOf(cursor).removeFirstPage(end);
-      else break;
+      const offset = this.peek(cursor);
+      if (startOf(cursor) >= end) break;
+      if (offset === undefined) return false;
+      this.shift(cursor);
+      removed.push(offset);
+      if (!this.mayStep()) break;
     }
-    return { removed: before - this.#counts.events, hasMore: startOf(cursor) < end };
+    return startOf(cursor) >= end;
   }
 
   /** Gives a cursor the form of level 3. Returns false if a later write has to continue. */

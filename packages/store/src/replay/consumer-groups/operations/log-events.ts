@@ -19,6 +19,8 @@ export interface FoundEvent {
 
 /** The events of a log, as one write reads them by their offsets. */
 export class LogEvents {
+  /** The size of the blocks that it has decoded. */
+  readBytes = 0;
   readonly #log: ReadonlyTable;
   /** The blocks that were read last, newest first. The cursors of several keys often go through the same blocks. */
   readonly #blocks: Block[] = [];
@@ -42,7 +44,9 @@ export class LogEvents {
       if (offset >= block.firstOffset && offset < block.firstOffset + block.events.length)
         return block;
     }
-    const block = decodeBlock(findBlock(this.#log, offset).value);
+    const { value } = findBlock(this.#log, offset);
+    this.readBytes += value.length;
+    const block = decodeBlock(value);
     if (this.#blocks.unshift(block) > logLimits.cachedBlocks) this.#blocks.pop();
     return block;
   }

@@ -13,6 +13,7 @@ import {
   counterKey,
   type Entry,
   type Key,
+  keyAfter,
   prefixRange,
   type Range,
   type ReadonlyTable,
@@ -78,21 +79,38 @@ export function endOfOffsets({ head, tail }: PagedOffsets): number | undefined {
   return (tail.at(-1) ?? head.at(-1))?.to;
 }
 
-/** Iterates over the offsets of a key from an offset on. */
-export function* offsetsFrom(
+/** The offsets from `from` up to `to`, which is excluded, and the direction in which they are read. */
+export interface OffsetRange {
+  readonly from: number;
+  readonly to: number;
+  readonly reverse: boolean;
+}
+
+/** Iterates over the offsets of some runs that lie in a range. */
+export function* offsetsWithin(runs: readonly OffsetRun[], range: OffsetRange): Generator<number> {
+  for (const run of range.reverse ? runs.toReversed() : runs) {
+    const [from, to] = [Math.max(run.from, range.from), Math.min(run.to, range.to)];
+    if (range.reverse) for (let offset = to - 1; offset >= from; offset--) yield offset;
+    else for (let offset = from; offset < to; offset++) yield offset;
+  }
+}
+
+/** Iterates over the offsets of a key that lie in a range. */
+export function* pagedOffsetsWithin(
   table: ReadonlyTable,
   key: Key,
   { head, pages, tail }: PagedOffsets,
-  from: number,
+  range: OffsetRange,
 ): Generator<number> {
-  function* within(runs: readonly OffsetRun[]): Generator<number> {
-    for (const run of runs)
-      for (let offset = Math.max(from, run.from); offset < run.to; offset++) yield offset;
+  const { from, to, reverse } = range;
+  yield* offsetsWithin(reverse ? tail : head, range);
+  if (pages > 0) {
+    // A page is stored under its last offset, so the first page that reaches `to` is the last that matters.
+    const [last] = take(table, pagesFrom(key, to), 1);
+    const within = { ...pagesFrom(key, from), ...(last && { end: keyAfter(last[0]) }), reverse };
+    for (const [, page] of table.scan(within)) yield* offsetsWithin(decodePage(page), range);
   }
-  yield* within(head);
-  if (pages > 0)
-    for (const [, page] of table.scan(pagesFrom(key, from))) yield* within(decodePage(page));
-  yield* within(tail);
+  yield* offsetsWithin(reverse ? head : tail, range);
 }
 
 /** Changes the offsets of a key. It stores pages at once, and leaves it to its caller to store the {@link PagedOffsets}. */
@@ -147,21 +165,6 @@ export class OffsetPages {
     ends.count--;
     this.#balance();
     return true;
-  }
-
-  /** Removes about a page of the first offsets, as far as they lie before `end`, and returns their number. */
-  removeFirstPage(end: number): number {
-    const ends = this.#ends;
-    let removed = 0;
-    for (const run of ends.head) {
-      const length = Math.max(0, Math.min(run.to, end) - run.from);
-      run.from += length;
-      removed += length;
-    }
-    ends.head = ends.head.filter(({ from, to }) => from < to);
-    ends.count -= removed;
-    this.#balance();
-    return removed;
   }
 
   /**

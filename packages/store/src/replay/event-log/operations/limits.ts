@@ -50,8 +50,14 @@ export const logLimits = {
    */
   cursorOffsets: 512,
   cursorOverflows: 64,
-  /** The bytes of events after which a listing of a key's events ends such a scan. */
+  /** The bytes of blocks after which one read of a listing of a key's events stops. */
   listingScanBytes: (1_024 * KiB) as number,
+  /** The number of keys with waiting events that the status of a group names. */
+  namedKeys: 10,
+  /** The most keys whose removed events a group may still have to pass over. Beyond that, it refuses further removals. */
+  removedKeys: 16_384,
+  /** How long a removal keeps its key after each of its writes, in milliseconds. It outlasts the election of a leader. */
+  removalHoldMs: 30_000,
   /** The pause between two writes that convert the cursors of lower levels, in milliseconds. */
   conversionPauseMs: 100,
   /**

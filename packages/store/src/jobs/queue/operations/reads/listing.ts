@@ -76,10 +76,14 @@ export interface ListingPlace {
   readonly after?: Key | undefined;
 }
 
-interface PageQuery extends Pick<JobQuery, "reverse" | "limit"> {
+/** A page of the jobs of several sources. It begins at `start`, which an earlier page has named as its `next`. */
+export interface PageQuery extends Pick<JobQuery, "reverse" | "limit"> {
   readonly sources: readonly JobSource[];
   readonly start?: ListingPlace | undefined;
 }
+
+/** The answer to a {@link PageQuery}. */
+export type JobPage = Listed<StoredJob, ListingPlace>;
 
 const placeLayout: Layout<ListingPlace> = layout.struct({
   at: layout.uint(0),
@@ -87,7 +91,7 @@ const placeLayout: Layout<ListingPlace> = layout.struct({
 });
 
 /** Reads a page of jobs, from one source after the other. It is a single read, so no job moves between them meanwhile. */
-export const readJobPage: ReadOperation<PageQuery, Listed<StoredJob, ListingPlace>> = defineRead({
+export const readJobPage: ReadOperation<PageQuery, JobPage> = defineRead({
   name: "queue.list",
   needs: "read",
   input: layout.struct({
@@ -107,7 +111,7 @@ export const readJobPage: ReadOperation<PageQuery, Listed<StoredJob, ListingPlac
   run: listJobs,
 });
 
-function listJobs(table: ReadonlyTable, query: PageQuery): Listed<StoredJob, ListingPlace> {
+function listJobs(table: ReadonlyTable, query: PageQuery): JobPage {
   const { sources, start = { at: 0 }, reverse } = query;
   const room = { items: Math.min(query.limit, queueLimits.batchJobs), bytes: pageBytesMax };
   const items: StoredJob[] = [];

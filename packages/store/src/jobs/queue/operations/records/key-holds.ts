@@ -5,6 +5,7 @@
  * 1. A hold ends when the worker says that the handler has returned.
  * 2. Otherwise it expires one lease period after the worker has confirmed the abort, or has lost its lease. Until then
  *    it has no expiry, because the handler may not even have been told to stop.
+ * 3. A client that changes the jobs of a key in several writes can hold that key too. Its hold always has an expiry.
  *
  * @module
  */
@@ -30,7 +31,7 @@ import type { QueueWorkers } from "./workers.ts";
 /** What holds need of the write that they are a part of. */
 interface HoldsHost {
   readonly table: Table;
-  readonly context: { readonly now: number };
+  readonly context: { readonly now: number; nextToken(): number };
   readonly head: QueueHead;
   readonly keys: KeyLines;
   readonly workers: QueueWorkers;
@@ -54,6 +55,30 @@ export function holdKey(queue: HoldsHost, { key, worker, token }: JobRecord): vo
   if (hasLeft || queue.table.get(entryKey) !== undefined) return;
   queue.table.put(entryKey, layout.encode(holdLayout, { key, leaseMs }));
   queue.keys.countHold(key, 1);
+}
+
+/** Keeps the jobs of a key from starting for a time. It renews the hold `token` if that has not expired, and returns the token that is valid. */
+export function holdForClient(
+  { table, context, keys }: HoldsHost,
+  key: Key,
+  token: number | undefined,
+  leaseMs: number,
+): number {
+  const value = layout.encode(holdLayout, { key, leaseMs });
+  const held = token === undefined ? undefined : table.get(clientHold(token));
+  const isHeld = held !== undefined && layout.decode(holdLayout, held.value).key === key;
+  const valid = isHeld && token !== undefined ? token : context.nextToken();
+  table.put(clientHold(valid), value, context.now + leaseMs);
+  if (!isHeld) keys.countHold(key, 1);
+  return valid;
+}
+
+/** Ends a hold of {@link holdForClient}, unless it has expired. */
+export function endClientHold(queue: HoldsHost, token: number): void {
+  const entry = queue.table.get(clientHold(token));
+  if (entry === undefined) return;
+  endHold(queue, entry);
+  queue.table.delete(clientHold(token));
 }
 
 /** Ends the holds of a worker, or starts their time. It has at most one for each assignment and each stuck handler. */
@@ -82,6 +107,11 @@ export function endHold({ keys, extensions }: HoldsHost, { value }: Entry): void
   const { key } = layout.decode(holdLayout, value);
   keys.countHold(key, -1);
   for (const extension of extensions) extension.holdEnded?.(key);
+}
+
+/** No worker has the number 0. */
+function clientHold(token: number): Key {
+  return holdsOf(0) + counterKey(token);
 }
 
 function holdsOf(worker: number): Key {

@@ -30,7 +30,7 @@
  * | `V` version, worker | nothing: the index of workers by the version up to which they were offered the declined jobs |
  * | `K` key | the `KeyRecord` of a key that is in use |
  * | `j` key, part, order | the id of a job with that key; see key-index.ts |
- * | `A` worker, token | the key that the handler of an aborted run still holds; see key-holds.ts |
+ * | `A` worker, token | the key that the handler of an aborted run, or a client, still holds; see key-holds.ts |
  * | `T` rank, order, key | nothing: the index of the keys whose first job may start |
  * | `R` time, token | the key of a run that has started by then, while it counts against the rate limit of that key |
  * | `L` | the next key to which changed limits have to be applied |
@@ -50,6 +50,7 @@
  * | `hm` | how often a consumer group has been moved; see consumer-groups/operations/group-seek.ts |
  * | `B` offset | marks an event that a consumer group will take again after a seek; see consumer-groups/operations/group-seek.ts |
  * | `p`, `q`, `O`, `N`, `[`, `]` or `hc`, … | the events that wait for their keys; see consumer-groups/operations/key-cursors.ts |
+ * | `hr`, or `^` key | the keys whose removed events a consumer group passes over; see consumer-groups/operations/removed-keys.ts |
  * | `t` | nothing: it expires when the queue next has something to do |
  *
  * @module
@@ -107,6 +108,8 @@ export const queueKeys = {
   cursorConversion: "hc",
   readyCursor: "O",
   discardedEvent: "N",
+  removals: "hr",
+  removedKey: "^",
   timer: "t",
   stepLog: "J",
   discarded: "G",
