@@ -107,6 +107,42 @@ test("events are appended, and a group is moved and deleted", async () => {
   expect((await orders.status()).groups).toEqual([]);
 });
 
+test("the keys that hold up a group are named, and the events of one are listed and removed", async () => {
+  const hooks = await node.open(defineEventLog("hooks", { schema: z.number() }));
+  const failure = Object.assign(new Error("status 500"), { stack: "status 500" });
+  const retry = { backoffMs: 3_600_000, maxBackoffMs: 3_600_000 };
+  const sender = hooks.work("send", () => Promise.reject(failure), { retry });
+  const eventsOf = (key: string, length: number) =>
+    Array.from({ length }, (_, value) => ({ value, key }));
+  await hooks.appendMany([...eventsOf("ann", 200), ...eventsOf("bob\u001b[2J\n", 3)]);
+  await expect.poll(() => hooks.consumerGroup("send").status()).toMatchObject({ pending: 203 });
+  await sender.close();
+  await hooks.appendMany(eventsOf("ann", 5));
+
+  const join = ["--network", "orders", "--seed", node.addresses[0] ?? ""];
+  const terminal = { columns: 80, env: { NO_COLOR: "1" } };
+  const shown = await invoke(["event-logs", "show", "hooks", ...join], terminal);
+  expect(shown.out).toMatch(/send +199 +ann\nsend +2 +bob.+\n/);
+  expect(shown.out).not.toContain("\u001b[2J");
+  const json = await invoke(["event-logs", "show", "hooks", "--json", ...join]);
+  expect(JSON.parse(json.out).groups[0].waitingKeys[0]).toEqual({ key: "ann", waiting: 199 });
+
+  const ofAnn = ["hooks#send", "--key", "ann"];
+  const refusing = { ...terminal, isInteractive: true, input: "n\n" };
+  const asked = await invoke(["queues", "remove", ...ofAnn, ...asAuthority, ...join], refusing);
+  expect(asked.err.replaceAll(/\s+/g, " ")).toContain("It has 205 jobs (204 waiting, 1 delayed)");
+  await golden(
+    "key",
+    ["queues", "jobs", ...ofAnn, "--limit", "3"],
+    ["queues", "remove", ...ofAnn, "--dry-run"],
+    ["queues", "remove", ...ofAnn, "--dry-run", "--json"],
+    ["queues", "remove", "hooks#send", "1", "999", "--dry-run"],
+    ["queues", "remove", ...ofAnn, ...acting],
+    ["queues", "jobs", ...ofAnn],
+  );
+  expect(await hooks.consumerGroup("send").status()).toMatchObject({ lag: 3 });
+});
+
 test("reading begins at the last events, or at a time", async () => {
   const log = await node.open(defineEventLog("steps", { schema: z.number() }));
   await log.append(1);

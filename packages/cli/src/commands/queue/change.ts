@@ -1,7 +1,6 @@
 import { isMosaikError } from "@mosaik/primitives";
 import { quoteArguments } from "@mosaik/primitives/internal";
 import { type NamedQueue, parseTypedValue, signalsOf, undoPrefix } from "@mosaik/store/internal";
-import type { RemovedJob } from "mosaik";
 import { readArgument } from "../../config/input.ts";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
@@ -20,9 +19,9 @@ const jobChanges = {
   retry: { done: "sent back", jobs: "failed or cancelled jobs", state: "failed" },
   promote: { done: "promoted", jobs: "delayed or declined jobs", state: "delayed" },
   cancel: { done: "cancelled", jobs: "unfinished jobs", state: "STATE" },
-  remove: { done: "removed", jobs: "jobs", state: "STATE" },
 } as const;
-const countOf = (count: number): string => `${count} ${count === 1 ? "job" : "jobs"}`;
+/** A number of jobs, as in `2 jobs`. */
+export const countOfJobs = (count: number): string => `${count} ${count === 1 ? "job" : "jobs"}`;
 const listOf = (ids: readonly string[]): string =>
   [...ids.slice(0, 5).map((id) => `'${id}'`), ...(ids.length > 5 ? ["…"] : [])].join(", ");
 
@@ -35,34 +34,21 @@ export function changeJobs(change: keyof typeof jobChanges) {
     options: ActFlags & { readonly key?: string | undefined },
   ) => {
     const { key } = options;
-    if (key !== undefined && ids.length > 0)
-      throw new CliError("USAGE", "pass the ids of jobs or --key, but not both");
-    if (key === undefined && ids.length === 0 && change !== "retry")
-      throw new CliError("USAGE", `pass the ids of the jobs to ${change}, or --key`);
+    checkSelection(change, ids, key);
     return withNode(environment, options, async (session) => {
       const queue = await reachQueue(environment, options, session, name, "act");
       // A shell variable that is not set leaves no id, so a command without ids may be an accident.
-      if (change === "remove" || ids.length === 0) {
+      if (ids.length === 0) {
         const selected = describeSelection(change, ids, key);
         await confirm(environment, options, `${change} ${selected} in '${name}'?`);
       }
       // Each of the many writes has a time limit of its own.
-      const {
-        count,
-        leftOut = [],
-        removed,
-      } = await applyChange(queue, change, ids, key, session.signal);
+      const { count, leftOut = [] } = await applyChange(queue, change, ids, key, session.signal);
       const { done, jobs, state } = jobChanges[change];
-      const undone = `${countOf(leftOut.length)} left out, whose steps were undone or discarded: ${listOf(leftOut)}`;
-      const facts = {
-        queue: name,
-        count,
-        ...(leftOut.length > 0 && { leftOut }),
-        ...(removed && { removed }),
-      };
+      const undone = `${countOfJobs(leftOut.length)} left out, whose steps were undone or discarded: ${listOf(leftOut)}`;
+      const facts = { queue: name, count, ...(leftOut.length > 0 && { leftOut }) };
       new Printer(environment, options).one(facts, () => [
-        [{ text: `${countOf(count)} ${done}` }],
-        ...(removed ?? []).map((job) => [{ text: `  ${describeRemoved(job)}` }]),
+        [{ text: `${countOfJobs(count)} ${done}` }],
         ...(ids.length === 0 && leftOut.length > 0 ? [[{ text: undone }]] : []),
       ]);
       if (ids.length > 0 && leftOut.length > 0) {
@@ -70,14 +56,33 @@ export function changeJobs(change: keyof typeof jobChanges) {
           hint: `run all steps of such a job again: mosaik queues restart ${quoteArguments(name, leftOut[0] ?? "JOB")}`,
         });
       }
-      if (ids.length > 0 && count === 0) {
-        const which = `${ids.length === 1 ? "the id" : "the ids"} ${listOf(ids)}`;
-        throw new CliError("NOT_FOUND", `'${name}' has no ${jobs} with ${which}`, {
-          hint: `mosaik queues jobs --state ${state} ${quoteArguments(name)}`,
-        });
-      }
+      if (ids.length > 0 && count === 0) throw noSuchJobs(name, ids, { jobs, state });
     });
   };
+}
+
+/** @throws `USAGE` unless jobs are selected in exactly one way. */
+export function checkSelection(
+  change: string,
+  ids: readonly string[],
+  key: string | undefined,
+): void {
+  if (key !== undefined && ids.length > 0)
+    throw new CliError("USAGE", "pass the ids of jobs or --key, but not both");
+  if (key === undefined && ids.length === 0 && change !== "retry")
+    throw new CliError("USAGE", `pass the ids of the jobs to ${change}, or --key`);
+}
+
+/** The error for ids of which none names a job to which a change applies. `state` lists the jobs to which it does. */
+export function noSuchJobs(
+  name: string,
+  ids: readonly string[],
+  { jobs, state }: { readonly jobs: string; readonly state: string },
+): CliError {
+  const which = `${ids.length === 1 ? "the id" : "the ids"} ${listOf(ids)}`;
+  return new CliError("NOT_FOUND", `'${name}' has no ${jobs} with ${which}`, {
+    hint: `mosaik queues jobs --state ${state} ${quoteArguments(name)}`,
+  });
 }
 
 function describeSelection(
@@ -85,40 +90,23 @@ function describeSelection(
   ids: readonly string[],
   key: string | undefined,
 ): string {
-  if (ids.length > 0) return countOf(ids.length);
+  if (ids.length > 0) return countOfJobs(ids.length);
   const all = `all ${change === "retry" ? "failed jobs" : jobChanges[change].jobs}`;
   return key === undefined ? all : `${all} with the key '${key}'`;
 }
 
-function describeRemoved({ id, state, hadSuccessor, signals, hadStepsToUndo }: RemovedJob): string {
-  return [
-    `'${id}' was ${state === "failed" ? "a dead letter" : state}`,
-    ...(hadSuccessor ? ["its replacement was discarded too"] : []),
-    ...(signals > 0 ? [`it had not received ${signals} of its signals`] : []),
-    ...(hadStepsToUndo ? ["its steps were not undone"] : []),
-  ].join("; ");
-}
-
-/** Returns the number of changed jobs, for a retry the ids of those that can only be restarted, and for a removal what is gone. */
+/** Returns the number of changed jobs, and for a retry the ids of those that can only be restarted. */
 async function applyChange(
   queue: NamedQueue,
   change: keyof typeof jobChanges,
   ids: readonly string[],
   key: string | undefined,
   signal: AbortSignal,
-): Promise<{
-  readonly count: number;
-  readonly leftOut?: readonly string[];
-  readonly removed?: readonly RemovedJob[];
-}> {
+): Promise<{ readonly count: number; readonly leftOut?: readonly string[] }> {
   const jobs = key === undefined ? ids : { key };
   switch (change) {
     case "cancel":
       return { count: await queue.cancelMany(jobs, { signal }) };
-    case "remove": {
-      const removed = await queue.removeMany(jobs, { signal });
-      return { count: removed.length, removed };
-    }
     case "promote": {
       let count = 0;
       for (const id of ids) if (await queue.promote(id, { signal })) count++;

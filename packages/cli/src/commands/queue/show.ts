@@ -1,5 +1,10 @@
 import { isMosaikError } from "@mosaik/primitives";
-import { type NamedQueue, openQueueByName } from "@mosaik/store/internal";
+import {
+  type NamedQueue,
+  openByName,
+  openQueueByName,
+  parseGroupName,
+} from "@mosaik/store/internal";
 import type { Job, JobState, QueueStatus } from "@mosaik/store/jobs";
 import type { InspectFlags, ListFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
@@ -40,6 +45,18 @@ export async function reachQueue(
       hint: "mosaik queues ls",
     });
   }
+}
+
+/** Whether a name is that of a consumer group whose space is below level 3, and so cannot list the events that wait in the log. */
+export async function hidesWaitingEvents(
+  { node, deadline: signal }: NodeSession<ClientNode>,
+  name: string,
+): Promise<boolean> {
+  if (parseGroupName(name) === undefined) return false;
+  const opened = await openByName(node.data, name, { signal });
+  const status =
+    opened.kind === "consumer-group" ? await opened.group.status({ signal }) : undefined;
+  return status !== undefined && status.waitingKeys === undefined;
 }
 
 /** A copy of a job, an attempt or a step whose `error` has its stacks, which an operator needs. */
@@ -139,6 +156,11 @@ export async function listJobs(
       printer.list("jobs", found.slice(0, limit), jobColumns.toSpliced(1, 0, stateColumn));
       if (found.length > limit)
         notice(environment, options, "there are more jobs; a higher --limit shows them");
+      if (await hidesWaitingEvents(session, name)) {
+        const text =
+          "warning: the events that wait in the log are missing, because the space is below level 3; upgrade all its data nodes";
+        notice(environment, options, text);
+      }
       return;
     }
     const total = (await queue.counts({ signal: session.deadline }))[state];
