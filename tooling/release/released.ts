@@ -15,7 +15,7 @@ export interface ReleasedCommit {
 }
 
 /** The version of the stored formats in the working tree. Raise it with the first change of a stored format after a release. */
-export const latestFormatVersion = 3;
+export const latestFormatVersion = 4;
 
 /** The released commits, oldest first. `pnpm record-release` and `pnpm run version` write this list. */
 export const releasedCommits: readonly ReleasedCommit[] = [

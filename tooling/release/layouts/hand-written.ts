@@ -70,6 +70,8 @@ export const encodingFiles: Readonly<Record<string, readonly string[]>> = {
     "store/src/engine/frames.ts",
     "store/src/engine/operation.ts",
     "store/src/engine/requests.ts",
+    "store/src/replay/consumer-groups/operations/key-cursors.ts",
+    "store/src/replay/consumer-groups/operations/offset-pages.ts",
     "store/src/server/placement/node-file.ts",
     "store/src/jobs/idempotency-key.ts",
     "store/src/jobs/queue/operations/records/feed-record.ts",

@@ -26,6 +26,7 @@ import { writeChunks } from "../../../packages/store/src/engine/snapshot.ts";
 import { counterKey } from "../../../packages/store/src/engine/table.ts";
 import { idempotencyKeyOf } from "../../../packages/store/src/jobs/idempotency-key.ts";
 import { feedLayout } from "../../../packages/store/src/jobs/queue/operations/records/feed-record.ts";
+import { cursorRecordLayout } from "../../../packages/store/src/replay/consumer-groups/operations/key-cursors.ts";
 import { formatInvite } from "../../../packages/transport/src/invite.ts";
 import type { Shape } from "./lines.ts";
 import { bytes, collection, entries, hex, meta, session } from "./sample-values.ts";
@@ -107,6 +108,7 @@ export async function storedSamples(sources: Sources): Promise<[string, Shape][]
     "bounds version 1": hex(layout.encode(boundsLayout, { "limit.entries": 1 })),
     "defined collection version 1": hex(layout.encode(definedCollectionLayout, collection)),
     "events in flight version 1": sampleEventsInFlight(sources),
+    "cursor with pages version 1": sampleCursor(),
     "job fingerprint version 1": String(
       get<(value: Uint8Array) => number>("store/src/items/fingerprints.ts", "hashBytes")(chain),
     ),
@@ -147,6 +149,16 @@ function sampleEventsInFlight({ definitions }: Sources): string {
   const fields = definitions.get(feedLayout)?.args[0] as { inFlight: layout.Layout<unknown> };
   const event = { offset: 1, token: 9, worker: 2, keyHash: 3, bytes: 4, batch: 5, isAwaited: true };
   return hex(layout.encode(fields.inFlight, [event]));
+}
+
+function sampleCursor(): string {
+  const head = [
+    { from: 9, to: 10 },
+    { from: 15, to: 21 },
+  ];
+  const paged = { count: 300, pages: 4, head, tail: [{ from: 700, to: 702 }] };
+  const cursor = { offsets: [1], overflow: null, readyOrder: 3, gap: null, paged };
+  return hex(layout.encode(cursorRecordLayout, cursor));
 }
 
 async function sampleBackup(): Promise<string> {

@@ -22,6 +22,7 @@ if (releasedCommits.some(({ level }) => level >= latestLevel)) {
 Error.stackTraceLimit = 0;
 
 let scene = "";
+let chosenLevel: number | undefined;
 const log: {
   scene: string;
   machine: KeyspaceMachine;
@@ -31,6 +32,7 @@ const log: {
 }[] = [];
 const { apply } = KeyspaceMachine.prototype;
 KeyspaceMachine.prototype.apply = function (this: KeyspaceMachine, command, entry) {
+  if (chosenLevel !== undefined) this.raiseLevel(chosenLevel);
   log.push({
     scene,
     machine: this,
@@ -41,9 +43,13 @@ KeyspaceMachine.prototype.apply = function (this: KeyspaceMachine, command, entr
   return apply.call(this, command, entry);
 };
 const lastFrame = () => log.findLast(({ command }) => command.kind === "frame")?.command;
+const useLevel = (level: number): void => {
+  chosenLevel = level;
+};
 for (const [name, run] of Object.entries(scenes)) {
   scene = name;
-  await inCluster(async (cluster) => run(await createStage(cluster, lastFrame)));
+  chosenLevel = undefined;
+  await inCluster(async (cluster) => run(await createStage(cluster, lastFrame, useLevel)));
 }
 KeyspaceMachine.prototype.apply = apply;
 

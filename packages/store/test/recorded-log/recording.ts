@@ -71,7 +71,7 @@ export class Replay {
     const [, name = "", level, position, encoded = ""] = line.split(" ");
     const command = layout.decode(commandLayout, new Uint8Array(Buffer.from(encoded, "base64")));
     const { machine, state: before } = this.#spaces.get(name) ?? this.#newSpace();
-    if (Number(level) > machine.level) machine.raiseLevel(Number(level));
+    if (Number(level) !== machine.level) machine.raiseLevel(Number(level));
     const own = machine.apply(command, { position: Number(position) });
     const result = layout.decode(resultLayout, layout.encode(resultLayout, own));
     const state = stateOf(machine);

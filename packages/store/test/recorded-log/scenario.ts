@@ -36,6 +36,7 @@ import {
   recordRound,
 } from "../../src/replay/event-log/operations/record-operations.ts";
 import type { KeyspaceMember } from "../../src/server/data-node/member.ts";
+import { latestLevel } from "../../src/server/kinds.ts";
 import { moveData } from "../../src/server/mover/mover.ts";
 import {
   beginSeek,
@@ -58,6 +59,8 @@ interface Stage {
   readonly node: Client;
   /** Proposes the latest frame of the log again, as if its answer had been lost. */
   repeatLastFrame(): Promise<void>;
+  /** Applies the following commands by the rules of a level, so that a scene can store what a lower level has stored. */
+  useLevel(level: number): void;
 }
 
 /**
@@ -79,12 +82,14 @@ export const scenes: Readonly<Record<string, (stage: Stage) => Promise<void>>> =
   moves: moveCollections,
   "abandoned-move": abandonMove,
   "incomplete-recording": handleIncompleteRecording,
+  "blocked-keys": blockKeys,
 };
 
 /** Starts the nodes of a scene. */
 export async function createStage(
   cluster: Cluster,
   lastFrame: () => KeyspaceCommand | undefined,
+  useLevel: Stage["useLevel"],
 ): Promise<Stage> {
   const { dataNode } = await cluster.dataNode({
     founders: "this-node",
@@ -97,7 +102,7 @@ export async function createStage(
     const member = dataNode.spaces.get("default") as unknown as KeyspaceMember; // the public type hides `propose`
     await member.group.propose(frame);
   };
-  return { cluster, node: await cluster.client(), repeatLastFrame };
+  return { cluster, node: await cluster.client(), repeatLastFrame, useLevel };
 }
 
 async function repeatRefusal({ node, repeatLastFrame }: Stage): Promise<void> {
@@ -363,6 +368,32 @@ async function handleIncompleteRecording({ node, cluster }: Stage): Promise<void
   );
   await cluster.sleep(300);
   assert.deepEqual(counts, [0, 2, 2]);
+}
+
+/** A cursor overflows at level 2 and is converted. It then gains and loses pages, beside a cursor that is new. */
+async function blockKeys({ node, cluster, useLevel }: Stage): Promise<void> {
+  useLevel(2);
+  const log = await node.open(defineEventLog("hooks", { schema }));
+  const group = log.consumerGroup("send");
+  const append = async (count: number, keyOf: (at: number) => string): Promise<void> => {
+    await log.appendMany(Array.from({ length: count }, (_, at) => ({ value: 0, key: keyOf(at) })));
+    await cluster.sleep(300);
+  };
+  let isDown = true;
+  await using _worker = log.work("send", () => assert(!isDown, "down"), {
+    retry: { attempts: 2, backoffMs: 60_000 },
+  });
+  await append(530, () => "ann");
+  await group.discard([3, 520]);
+  useLevel(latestLevel);
+  await append(400, (at) => (at % 2 === 0 ? "ann" : "bob"));
+  await group.discard([700]);
+  await group.seek({ offset: 720 });
+  await cluster.sleep(300);
+  isDown = false;
+  await group.discard([0, 531]);
+  await cluster.sleep(1_000);
+  assert.equal((await group.status())?.lag, 0);
 }
 
 async function useSchedules({ node, cluster }: Stage): Promise<void> {
