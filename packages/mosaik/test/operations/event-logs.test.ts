@@ -161,8 +161,42 @@ test("a group whose postponed keys hold up all others is reported", async () => 
   const keys = ["ada", "ada", "bob", "bob", "eve"];
   await orders.appendMany(keys.map((key) => ({ value: "lamp", key })));
   await node.advance(11 * minute);
-  expect(await problemsOf(tool)).toMatchObject([{ title: title("is held up by waiting events") }]);
+  expect(await problemsOf(tool)).toMatchObject([
+    {
+      title: title("is held up by waiting events"),
+      evidence: expect.stringContaining("the limit of 2 keys with waiting events"),
+      remedy: expect.stringContaining("queues remove --key"),
+    },
+  ]);
   await orders.consumerGroup("billing").discard([0, 1]);
+  await node.advance(minute);
+  expect(await problemsOf(tool)).toEqual([]);
+});
+
+test("a group at the limit of its started events is reported, also while one of them runs", async () => {
+  lowerLimits(logLimits, { heldBytes: 4 * logLimits.overheadBytes });
+  await using node = await createTestNode();
+  await using tool = await node.diagnostics.inspect(node.peer);
+  const orders = await openLog(node);
+  orders.work(
+    "billing",
+    async (_, { offset }) => {
+      if (offset === 0) await node.sleep(minute);
+      throw new RetryLaterError("not yet", { delayMs: offset === 0 ? 1 : 20 * minute });
+    },
+    { concurrency: 4 },
+  );
+  await appendMany(orders, 5);
+  await node.advance(6.5 * minute);
+  expect(await orders.consumerGroup("billing").status()).toMatchObject({ running: 1, pending: 3 });
+  expect(await problemsOf(tool)).toMatchObject([
+    {
+      title: title("is held up by waiting events"),
+      evidence: expect.stringContaining("not finished have reached the limit of 16"),
+      remedy: expect.stringContaining("retry.attempts"),
+    },
+  ]);
+  await orders.consumerGroup("billing").discard([1, 2, 3]);
   await node.advance(minute);
   expect(await problemsOf(tool)).toEqual([]);
 });

@@ -25,7 +25,7 @@ export const eventLogPages: ProblemPages = {
   },
   "log.held-up": {
     text: [
-      "So many events wait for a retry or for their keys that it has reached a limit, and takes no further event. Fix what makes them fail or wait, or discard them.",
+      "So many events wait for a retry or for their keys that it has reached a limit, and takes no further event. The problem names that limit. Fix what makes the events fail or wait, or discard them.",
     ],
   },
   "log.stuck-handlers": {

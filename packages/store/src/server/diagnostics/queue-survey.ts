@@ -18,9 +18,10 @@ import { readQueueHead } from "../../jobs/queue/operations/records/queue-head.ts
 import { readDeclinedAge } from "../../jobs/queue/operations/transitions/declining.ts";
 import {
   hasEventsToTake,
-  isHeldAtLimit,
+  reachedLimit,
   waitsForRoom,
 } from "../../replay/consumer-groups/operations/feed.ts";
+import { logLimits } from "../../replay/event-log/operations/limits.ts";
 import { type CollectionReport, reportOf, reportOfRecord } from "../tools/operations.ts";
 import { reportLimits } from "./limits.ts";
 import { logMetrics } from "./metrics.ts";
@@ -163,9 +164,13 @@ export class QueueSurvey implements Disposable {
     const isAtRisk = (group?.retentionUsed ?? 0) >= retentionUsedWarning;
     const { machine } = this.#node;
     const context = { level: machine.level, table: (ref: CollectionRef) => machine.view(ref) };
-    const isOutOfRoom = group?.running === 0 && waitsForRoom(head, machine.quota, context);
-    const isIdle = group?.running === 0 && queue.workers > 0 && queue.mode !== "paused";
-    const isAtLimit = isIdle && waitedMs >= queueUnservedMs && isHeldAtLimit(head, context);
+    // Among thousands of failing events, some retry is always running, but its end will not let the group go on.
+    const { running, delayed, declined: declinedJobs } = queue.counts;
+    const mostlyWaits = group !== undefined && (running === 0 || running < delayed + declinedJobs);
+    const isOutOfRoom = mostlyWaits && waitsForRoom(head, machine.quota, context);
+    const isServed = queue.workers > 0 && queue.mode !== "paused";
+    const mayBeHeldUp = mostlyWaits && isServed && waitedMs >= queueUnservedMs;
+    const limit = mayBeHeldUp ? reachedLimit(head, context) : undefined;
     const hasSupply = !isOutOfRoom && hasEventsToTake(head, context);
     const stall = readStall(table, this.#node.status().now, { waitedMs, hasSupply });
     const trouble = {
@@ -175,7 +180,8 @@ export class QueueSurvey implements Disposable {
       unserved,
       declined,
       ...(stall && { stall }),
-      ...(group && { isAtRisk, isOutOfRoom, isAtLimit, group }),
+      ...(group && { isAtRisk, isOutOfRoom, isAtLimit: limit !== undefined, group }),
+      ...(limit && { limit: { name: limit, value: logLimits[limit] } }),
     };
     return deadLetters > 0 || isUrgent(trouble) ? trouble : undefined;
   }

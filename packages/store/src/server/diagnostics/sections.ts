@@ -108,8 +108,10 @@ const dataNode = v.object({
         isAtRisk: v.optional(v.boolean()),
         /** Whether it is a consumer group that takes no further event until the key space has room. */
         isOutOfRoom: v.optional(v.boolean()),
-        /** Whether it is a consumer group that runs nothing, and takes no further event because too many others wait. */
+        /** Whether it is a consumer group that takes no further event because too many others wait. */
         isAtLimit: v.optional(v.boolean()),
+        /** That limit, as `logLimits` has it. Its name is any text, so that a later release can name another limit. */
+        limit: v.optional(v.object({ name: text, value: count })),
         group: v.optional(consumerGroup),
       }),
     ),

@@ -13,6 +13,7 @@ import { type ObservedSpace, spacesOffered } from "../../snapshot/spaces.ts";
 import { type CheckedProblemId, checkedProblems } from "../checked-problems.ts";
 import { countOf, formatSpan, listOf } from "../format.ts";
 import { type FoundProblem, found, symptom } from "../problem.ts";
+import { describeGroupLimit } from "./group-limits.ts";
 
 /**
  * How long a starting or restarting data node may take to appear in the catalog, in milliseconds.
@@ -355,10 +356,11 @@ function ofConsumerGroups({ dataNodes: [report] }: ObservedSpace): FoundProblem[
       });
     }
     if (trouble.isAtLimit) {
+      const { cause, remedy } = describeGroupLimit(trouble.limit);
       add("log.held-up", {
         subject: { kind: "queue", id: name },
-        evidence: `${backlog}; so many events wait for a retry or for their keys that it takes no further event`,
-        remedy: "fix what makes its events fail or wait, or discard them",
+        evidence: `${backlog}; it takes no further event, because ${cause}`,
+        remedy,
         command: `mosaik queues jobs ${quoteArguments(name)}`,
       });
     }

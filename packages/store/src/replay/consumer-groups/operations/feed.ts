@@ -137,14 +137,16 @@ export function hasEventsToTake(
   return feed.cursor < readLogHead(context.table(feed.log)).next;
 }
 
-/** Whether a queue is a consumer group that leaves events in its log because too many others wait, and not for lack of slots. */
-export function isHeldAtLimit(
+/** The limit for which a queue that is a consumer group leaves events in its log, if it is not for lack of slots. */
+export function reachedLimit(
   { feed }: QueueHead,
   context: Pick<ReadContext, "level" | "table">,
-): boolean {
-  if (feed === null || feed.cursor >= readLogHead(context.table(feed.log)).next) return false;
-  if (feed.heldBytes >= logLimits.heldBytes) return true;
-  return reachedCursorLimit(feed.cursors, context) !== undefined && feed.cursors.ready === 0;
+): "heldBytes" | "cursors" | "cursorOverflows" | undefined {
+  if (feed === null) return undefined;
+  const hasUnread = feed.cursor < readLogHead(context.table(feed.log)).next;
+  const hasReady = feed.cursors.ready > 0;
+  if (feed.heldBytes >= logLimits.heldBytes) return hasUnread || hasReady ? "heldBytes" : undefined;
+  return hasUnread && !hasReady ? reachedCursorLimit(feed.cursors, context) : undefined;
 }
 
 /** Whether a cursor waits for the key of a running event. */
