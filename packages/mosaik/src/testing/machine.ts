@@ -29,8 +29,8 @@ export interface Surroundings {
   readonly viewChecks: ViewChecks;
   /** Fails the test in a way that the application cannot catch. */
   readonly fail: (error: Error) => void;
-  /** True until a data node is given a space other than the default. */
-  servesEverySpace: boolean;
+  /** The spaces other than the default that data nodes were given. While there is none, the default space stands in for all. */
+  readonly namedSpaces: Set<string>;
 }
 
 /** Options of a {@link Machine}. */
@@ -67,6 +67,8 @@ export class Machine {
   readonly #random: Random;
   readonly #secretKey: Uint8Array;
   readonly #disk: MemoryDisk;
+  /** The spaces whose stand-in the earlier runs of its node have used. What they wrote is still in the default space. */
+  readonly #earlierStandIns = new Set<string>();
   #run: NodeRun | undefined;
   #testNode: TestNode | undefined;
 
@@ -100,6 +102,18 @@ export class Machine {
   get testNode(): TestNode {
     this.#testNode ??= this.#createTestNode();
     return this.#testNode;
+  }
+
+  /** Whether any run of its node has used the default space in place of a space. */
+  hasUsedStandIn(space: string): boolean {
+    return (
+      this.#earlierStandIns.has(space) || this.node.data.client.spacesOnStandIn().includes(space)
+    );
+  }
+
+  /** Keeps its node from using a stand-in for the named spaces, even if it is paused or cut off and so hears of them late. */
+  forgoStandIns(): void {
+    for (const space of this.#surroundings.namedSpaces) this.node.data.client.forgoStandIn(space);
   }
 
   get #current(): NodeRun {
@@ -137,10 +151,13 @@ export class Machine {
       adapt: (services) => this.#simulated(services, clock, extensions),
       gateWiring: simulatedGate(driver, life, clock),
     });
+    for (const space of this.#run?.process.node.data.client.spacesOnStandIn() ?? [])
+      this.#earlierStandIns.add(space);
     this.#run = {
       process,
       handles: new Handles(driver, process, extensions, this.#surroundings.fail),
     };
+    this.forgoStandIns();
   }
 
   /** Runs the application's `setup`. */
@@ -166,7 +183,7 @@ export class Machine {
 
   /** Gives the services the simulated disk, and each the clock that suits it. */
   #simulated(standard: ServiceFactories, machine: Clock, extensions: Extensions): ServiceFactories {
-    const { driver, settings, stateChecks, viewChecks, servesEverySpace } = this.#surroundings;
+    const { driver, settings, stateChecks, viewChecks, namedSpaces } = this.#surroundings;
     const { space, hasDisk, options } = this.init;
     const founders = settings.dataNodes === 1 ? "this-node" : settings.dataNodes;
     const services: ServiceFactories = {
@@ -187,7 +204,7 @@ export class Machine {
       ...(this.isDataNode && {
         dataNode: wiredDataNode({
           space,
-          servesEverySpace: servesEverySpace && space === undefined,
+          servesEverySpace: namedSpaces.size === 0 && space === undefined,
           founders: this.#isFounder ? founders : 1,
           quotaBytes: settings.quotaBytes,
           timings: { bootstrapDelayMs: 500 },

@@ -54,6 +54,8 @@ export class SpaceLocator implements Disposable {
   readonly #searches = new Map<string, Promise<void>>();
   /** The spaces for which it is settled which data nodes serve them. */
   readonly #reached = new Set([defaultSpace]);
+  /** The spaces that were passed to {@link forgoStandIn}. */
+  readonly #ownSpaces = new Set<string>();
   #hasSeenNetwork = false;
   readonly #catalog: Disposable;
   #served: readonly string[] = [];
@@ -271,7 +273,13 @@ export class SpaceLocator implements Disposable {
 
   /** Whether the default space serves this space too, as on a laptop. */
   fallsBackToDefault(space: string): boolean {
+    if (this.#ownSpaces.has(space)) return false;
     return !this.#isOffered(spaceOffer(space)) && this.#isOffered(everySpaceOffer);
+  }
+
+  /** Notes that a space has data nodes of its own, even if the catalog does not show them. */
+  forgoStandIn(space: string): void {
+    this.#ownSpaces.add(space);
   }
 
   #isOffered(offer: Offer): boolean {
