@@ -2,11 +2,12 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePort } from "@mosaik/testing/internal/processes";
-import { createNode, defineMap } from "mosaik";
+import { createNode } from "mosaik";
 import { expect, type TestContext, test, vi } from "vitest";
 import { z } from "zod";
 import { authorities } from "./authority.ts";
 import { asAuthority, type InvokeOptions, invoke } from "./invoke.ts";
+import { defineMap, servingSpace } from "./other-space.ts";
 
 const network = "collections";
 const secret = "7c1e9a40b35fd8266e04c7f1a9b28d53";
@@ -17,7 +18,7 @@ async function start({ onTestFinished }: TestContext) {
   const dir = await mkdtemp(join(tmpdir(), "mosaik-collections-"));
   onTestFinished(() => rm(dir, { recursive: true }));
   const startAt = async (address: string) => {
-    const node = await createNode({ network, secret, dir, founders: 1, listen: [address] });
+    const node = await createNode({ network, secret, dir, ...servingSpace, listen: [address] });
     onTestFinished(() => node.close());
     return { node, prices: await node.open(Prices) };
   };
@@ -71,6 +72,7 @@ test.concurrent("an import restores what was exported: all pages, long values, b
     network: "archive",
     listen: ["127.0.0.1:0"],
     data: "memory",
+    ...servingSpace,
     authorities,
   });
   const options = { key: z.union([z.string(), z.bigint()]), schema: z.unknown() };

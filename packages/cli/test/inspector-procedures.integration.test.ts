@@ -1,8 +1,9 @@
-import { createLogger, createNode, defineMap, defineQueue } from "mosaik";
+import { createLogger, createNode, defineSignal } from "mosaik";
 import * as v from "valibot";
 import { afterAll, expect, test } from "vitest";
 import { inspectorLimits } from "../src/inspector/config.ts";
 import { procedures } from "../src/inspector/procedures/index.ts";
+import { defineEventLog, defineMap, defineQueue, servingSpace } from "./other-space.ts";
 
 Object.assign(inspectorLimits, { scannedMax: 1_000 }); // One page, so that the test needs few collections.
 
@@ -11,7 +12,7 @@ const node = await createNode({
   network: "procedures",
   log,
   data: "memory",
-  founders: 1,
+  ...servingSpace,
   mdns: false,
 });
 afterAll(() => node.close());
@@ -81,6 +82,21 @@ test("the row of a retried job does not show the error from before the retry", a
   expect(await reasons()).toEqual([undefined]);
 }, 60_000);
 
+test("the row of a sleeping job says what it waits for", async () => {
+  const Approval = defineSignal("approval", { schema: v.boolean() });
+  const queue = await node.open(defineQueue("asking", { schema: v.number() }));
+  await using _worker = queue.work(
+    async (_, run) => void (await run.race("manager", { approval: Approval })),
+    { steps: ["manager"] },
+  );
+  await queue.add(1);
+  const rows = async () =>
+    (await procedures["queue.jobs"].run({ queue: "asking", filter: { state: "sleeping" }, start: "" }, context)).jobs;
+  await expect
+    .poll(rows, { timeout: 20_000 })
+    .toMatchObject([{ waiting: { waits: [{ signals: ["approval"] }] } }]);
+}, 60_000);
+
 test("a list reads only the beginning of a large catalog, says so, and still finds the queues", async () => {
   const names = Array.from({ length: 1_100 }, (_, at) => `cart-${1_000 + at}`);
   await Promise.all(names.map((name) => node.open(defineMap(name, { schema: v.number() }))));
@@ -99,3 +115,15 @@ test("a list reads only the beginning of a large catalog, says so, and still fin
     logs: false,
   });
 }, 120_000);
+
+test("the dialog that moves a group says what the move would do", async () => {
+  const events = await node.open(defineEventLog("payments", { schema: v.number() }));
+  await events.appendMany([{ value: 1 }, { value: 2 }]);
+  await using _worker = events.work("billing", () => {});
+  const billing = events.consumerGroup("billing");
+  await expect.poll(() => billing.status(), { timeout: 20_000 }).toMatchObject({ lag: 0 });
+  const input = { log: "payments", group: "billing", to: "first" } as const;
+  expect(await procedures["log.moveEffect"].run(input, context)).toMatchObject({
+    span: { from: 2, to: 0 },
+  });
+}, 60_000);

@@ -1,6 +1,5 @@
 import {
   createNode,
-  defineEventLog,
   defineStream,
   defineView,
   type EventLog,
@@ -13,6 +12,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
 import { authorities } from "./authority.ts";
 import { asAuthority, type InvokeOptions, invoke } from "./invoke.ts";
+import { defineEventLog, servingSpace } from "./other-space.ts";
 import { golden as goldenAt } from "./transcript.ts";
 
 const Orders = defineEventLog("orders", { schema: z.string(), retain: { bytes: 1_000_000 } });
@@ -43,6 +43,7 @@ beforeAll(async () => {
   node = await createNode({
     network: "orders",
     data: "memory",
+    ...servingSpace,
     listen: ["127.0.0.1:0"],
     authorities,
   });

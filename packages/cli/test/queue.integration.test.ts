@@ -1,15 +1,9 @@
-import {
-  createNode,
-  defineQueue,
-  defineSignal,
-  type JobWorker,
-  type Node,
-  PermanentError,
-} from "mosaik";
+import { createNode, defineSignal, type JobWorker, type Node, PermanentError } from "mosaik";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { z } from "zod";
 import { authorities } from "./authority.ts";
 import { asAuthority, invoke } from "./invoke.ts";
+import { defineQueue, servingSpace } from "./other-space.ts";
 import { golden as goldenAt, type Site } from "./transcript.ts";
 
 const Mails = defineQueue("mails", {
@@ -41,6 +35,7 @@ beforeAll(async () => {
   node = await createNode({
     network: "mails",
     data: "memory",
+    ...servingSpace,
     listen: ["127.0.0.1:0"],
     authorities,
   });

@@ -1,17 +1,9 @@
-import {
-  createNode,
-  defineEventLog,
-  defineFunction,
-  defineMap,
-  defineQueue,
-  defineStream,
-  type Node,
-  rawCodec,
-} from "mosaik";
+import { createNode, defineFunction, defineStream, type Node, rawCodec } from "mosaik";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { z } from "zod";
 import { authorities } from "./authority.ts";
 import { asAuthority, type InvokeOptions, invoke } from "./invoke.ts";
+import { defineEventLog, defineMap, defineQueue, servingSpace } from "./other-space.ts";
 
 let node: Node;
 
@@ -19,6 +11,7 @@ beforeAll(async () => {
   node = await createNode({
     network: "values",
     data: "memory",
+    ...servingSpace,
     listen: ["127.0.0.1:0"],
     authorities,
   });

@@ -11,27 +11,32 @@ import {
   dropAsSeen,
   moveAsSeen,
   moveData,
-  openByName,
   previewSeek,
   revisionOfJob,
   wiredDataNode,
 } from "../../src/internal.ts";
 import { defineQueue } from "../../src/jobs/index.ts";
+import type { EventLog } from "../../src/replay/event-log/index.ts";
 import { type Client, type Cluster, inCluster } from "../cluster.ts";
-import { append, numbers, range, untilDone, withLog } from "../event-log/setup.ts";
+import { append, numbers, range, untilDone } from "../event-log/setup.ts";
+import { space, startDataNode } from "./other-space.ts";
 
-const Jobs = defineQueue("jobs", { schema: z.number() });
+const Jobs = defineQueue("jobs", { schema: z.number(), space });
+const Events = numbers({ space });
+
+/** Runs a test with a client that has opened a log of numbers. */
+function withLog(test: (log: EventLog<number>, cluster: Cluster, node: Client) => Promise<void>) {
+  return inCluster(async (cluster) => {
+    await startDataNode(cluster);
+    const node = await cluster.client();
+    await test(await node.open(Events), cluster, node);
+  });
+}
 
 /** Looks at what a move of the group `g` would do, and returns the function that confirms it. */
 async function askToMove({ data }: Client, to: "first" | "latest" | number) {
-  const { client, codec } = await openByName(data, "events");
   const revived = (await describeWithExtent(data, "events#g"))?.extent.revived ?? 0;
-  const preview = await previewSeek(
-    client,
-    { name: "events", kind: "event-log", codec, space: "default" },
-    "g",
-    to,
-  );
+  const preview = await previewSeek(data.client, Events, "g", to);
   if (preview === undefined) throw new Error("there is no group");
   return () => moveAsSeen(data, { log: "events", group: "g", to }, { ...preview, revived });
 }
@@ -63,7 +68,7 @@ describe("a confirmed move", () => {
     "goes through under busy workers and producers, and skips no event that came later",
     { tags: "slow" },
     () =>
-      withLog({}, async (log, cluster) => {
+      withLog(async (log, cluster) => {
         const operator = await cluster.client();
         await append(log, range(0, 150));
         const handled: number[] = [];
@@ -86,7 +91,7 @@ describe("a confirmed move", () => {
   );
 
   it("to the end discards the stuck events that were seen, even if the workers have passed that end", () =>
-    withLog({}, async (log, cluster, node) => {
+    withLog(async (log, cluster, node) => {
       await append(log, range(0, 3), () => "stuck");
       const handled: number[] = [];
       const handle = (value: number): void => {
@@ -105,7 +110,7 @@ describe("a confirmed move", () => {
     }));
 
   it("does not discard a dead letter that was retried meanwhile", () =>
-    withLog({}, async (log, cluster, node) => {
+    withLog(async (log, cluster, node) => {
       await append(log, [0]);
       const worker = log.work("g", () => Promise.reject(new PermanentError("no")));
       await untilDone(log, cluster);
@@ -118,7 +123,7 @@ describe("a confirmed move", () => {
     }));
 
   it("never discards more than was seen, whenever a seek comes between", { tags: "slow" }, () =>
-    withLog({}, async (log, cluster) => {
+    withLog(async (log, cluster) => {
       const operator = await cluster.client();
       const group = log.consumerGroup("g");
       await append(log, range(0, 120));
@@ -140,8 +145,8 @@ describe("a confirmed move", () => {
 
 describe("a confirmed drop", () => {
   it("spares a collection with an entry that was not seen, even at the same size", () =>
-    withLog({}, async (_log, _cluster, node) => {
-      const map = await node.open(defineMap("map", { schema: z.number() }));
+    withLog(async (_log, _cluster, node) => {
+      const map = await node.open(defineMap("map", { schema: z.number(), space }));
       await map.set("a", 1);
       const confirm = await askToDrop(node, "map");
       await map.set("b", 2);
@@ -152,9 +157,9 @@ describe("a confirmed drop", () => {
     }));
 
   it("goes through while a list is consumed, and while a queue is worked on", () =>
-    withLog({}, async (_log, cluster, node) => {
+    withLog(async (_log, cluster, node) => {
       const operator = await cluster.client();
-      const list = await node.open(defineList("list", { schema: z.number() }));
+      const list = await node.open(defineList("list", { schema: z.number(), space }));
       await Promise.all(range(0, 100).map((value) => list.push(value)));
       const dropList = await askToDrop(operator, "list");
       const stop = keepWriting(() => list.shift());
@@ -172,7 +177,7 @@ describe("a confirmed drop", () => {
     }));
 
   it("spares a queue with a job that was not seen, even at the same size", () =>
-    withLog({}, async (_log, _cluster, node) => {
+    withLog(async (_log, _cluster, node) => {
       const queue = await node.open(Jobs);
       await queue.add(1, { id: "a" });
       const afterRemoval = await askToDrop(node, "jobs");
@@ -205,7 +210,7 @@ describe("a confirmed drop", () => {
       await map.get("a");
       await uploadSnapshot(tool, server.dataNode.group.id, backup);
       const seen = (await describeWithExtent(node.data, "map"))?.extent ?? {};
-      const dropIn = (space: string) => dropAsSeen(node.data, "map", seen, { space });
+      const dropIn = (from: string) => dropAsSeen(node.data, "map", seen, { space: from });
       const outcome = await dropIn("default").catch(({ message }) => message);
       expect(await map.get("a")).toBe(1);
       expect(outcome).toContain("mosaik collections drop --space default map");
@@ -213,7 +218,7 @@ describe("a confirmed drop", () => {
     }));
 
   it("spares a queue with a schedule that was not seen", () =>
-    withLog({}, async (_log, _cluster, node) => {
+    withLog(async (_log, _cluster, node) => {
       const queue = await node.open(Jobs);
       await queue.schedule("yearly", "0 0 29 2 *", 1);
       const seen = (await describeWithExtent(node.data, "jobs"))?.extent;
@@ -223,7 +228,7 @@ describe("a confirmed drop", () => {
     }));
 
   it("spares a queue with a new job, and a log with a new event, but not a group that merely lags more", () =>
-    withLog({}, async (log, cluster, node) => {
+    withLog(async (log, cluster, node) => {
       const queue = await node.open(Jobs);
       const worker = log.work("g", () => {});
       await untilDone(log, cluster);
@@ -236,7 +241,7 @@ describe("a confirmed drop", () => {
       await expect(dropQueue()).rejects.toThrow("has got more jobs");
       await expect(dropLog()).rejects.toThrow("has got more events");
       expect(await dropGroup()).toBe(true);
-      expect(await (await node.open(numbers())).status()).toMatchObject({
+      expect(await (await node.open(Events)).status()).toMatchObject({
         nextOffset: 1,
         groups: [],
       });
@@ -244,7 +249,7 @@ describe("a confirmed drop", () => {
 });
 
 it("a confirmed change of a job spares a later job with its id, and a job that was retried", () =>
-  withLog({}, async (_log, cluster, node) => {
+  withLog(async (_log, cluster, node) => {
     const queue = await node.open(Jobs);
     const ask = async (change: "cancel" | "remove" | "restart") => {
       const job = await queue.get("a");

@@ -35,8 +35,9 @@ import { defineQueue } from "../../src/jobs/index.ts";
 import { defineEventLog } from "../../src/replay/event-log/index.ts";
 import { keyspaceClient } from "../../src/services.ts";
 import { type Cluster, inCluster } from "../cluster.ts";
+import { space, startDataNode } from "./other-space.ts";
 
-const Prices = defineMap("prices", { schema: z.number() });
+const Prices = defineMap("prices", { schema: z.number(), space });
 const version = expect.any(Number);
 
 const startClient = (cluster: Cluster) =>
@@ -44,7 +45,7 @@ const startClient = (cluster: Cluster) =>
 
 /** Starts a data node, a program that has the definitions, and a tool that does not. */
 async function start(cluster: Cluster) {
-  await cluster.dataNodes(1);
+  await startDataNode(cluster);
   const [program, { data }] = [await startClient(cluster), await startClient(cluster)];
   const page = async (name: string, query?: EntryQuery) =>
     readEntries(await openByName(data, name), query);
@@ -58,7 +59,8 @@ async function start(cluster: Cluster) {
     remove: async (name: string, key?: string) => removeEntry(await openByName(data, name), key),
     list: async (options?: { onlyQueuesAndLogs: boolean }) => {
       const all = [];
-      for await (const reports of listCollections(data, options)) all.push(...reports);
+      for await (const reports of listCollections(data, { ...options, space }))
+        all.push(...reports);
       return all;
     },
   };
@@ -71,8 +73,10 @@ test("opening by name creates nothing, and writing keeps the limit and the reten
     await expect(openByName(data, "mosaik/leases")).rejects.toThrow("reserved");
     expect(await list()).toEqual([]);
 
-    await program.open(defineMap("prices", { schema: z.number(), limit: { entries: 1 } }));
-    await program.open(defineEventLog("orders", { schema: z.string(), retain: { forMs: 60_000 } }));
+    await program.open(defineMap("prices", { schema: z.number(), space, limit: { entries: 1 } }));
+    await program.open(
+      defineEventLog("orders", { schema: z.string(), space, retain: { forMs: 60_000 } }),
+    );
     await (await openLogByName(data, "orders")).append("A-7");
     const writing = set("prices", { key: "nail", value: "3" }, { key: "nut", value: "4" });
     await expect(writing).rejects.toMatchObject({ code: "QUOTA_EXCEEDED", data: { written: 1 } });
@@ -103,7 +107,7 @@ test("a custom codec and malformed bytes are opaque, and hide no other entry", (
     const { program, data, entries, set } = await start(cluster);
     const codec = { ...rawCodec, id: "own" };
     const blob = await program.open(
-      defineCell("blob", { schema: z.instanceof(Uint8Array), codec }),
+      defineCell("blob", { schema: z.instanceof(Uint8Array), space, codec }),
     );
     await blob.set(Uint8Array.of(7));
     expect(await entries("blob")).toStrictEqual([
@@ -145,7 +149,7 @@ test("programs read what a tool has written to a map, a set and a once", () =>
     await cluster.sleep(6_000);
     expect(await entries("prices")).toEqual([]);
 
-    const ids = await program.open(defineSet("ids", { schema: z.bigint() }));
+    const ids = await program.open(defineSet("ids", { schema: z.bigint(), space }));
     await set("ids", { key: "7n", ttlMs: 5_000 }, { key: "8n" });
     await set("ids", { key: "7n" });
     expect(await ids.has(7n)).toBe(true);
@@ -154,7 +158,7 @@ test("programs read what a tool has written to a map, a set and a once", () =>
       { key: "8n", version },
     ]);
 
-    const owner = await program.open(defineOnce("owner", { schema: z.string() }));
+    const owner = await program.open(defineOnce("owner", { schema: z.string(), space }));
     expect(await set("owner", { value: '"ann"' })).toBe(1);
     expect(await set("owner", { value: '"bob"' })).toBe(0);
     expect(await owner.get()).toBe("ann");
@@ -164,7 +168,7 @@ test("programs read what a tool has written to a map, a set and a once", () =>
 test("a list is shown and edited by index", () =>
   inCluster(async (cluster) => {
     const { program, page, set, remove, entries } = await start(cluster);
-    const steps = await program.open(defineList("steps", { schema: z.number() }));
+    const steps = await program.open(defineList("steps", { schema: z.number(), space }));
     await set("steps", { value: "10" }, { value: "11" }, { value: "12" }, { value: "13" });
     await set("steps", { key: "3", value: "23" });
     expect([await remove("steps", "0"), await remove("steps", "9")]).toEqual([true, false]);
@@ -177,7 +181,7 @@ test("a list is shown and edited by index", () =>
 test("a priority queue is shown by key with its priorities, and an edit keeps its order", () =>
   inCluster(async (cluster) => {
     const { program, set, remove, entries, list } = await start(cluster);
-    const scores = await program.open(definePriorityQueue("scores", { schema: z.number() }));
+    const scores = await program.open(definePriorityQueue("scores", { schema: z.number(), space }));
     const score = (key: string, priority: number) => ({ key, priority, value: "0" });
     await set("scores", score("ann", 3), score("bob", 2), score("eve", 1));
     await remove("scores", "eve");
@@ -203,8 +207,8 @@ test("queues, logs and groups are listed with their status, and the dead letters
   inCluster(async (cluster) => {
     const { program, data, list } = await start(cluster);
     await program.open(Prices);
-    await (await program.open(defineQueue("mails", { schema: z.string() }))).add("welcome");
-    const orders = await program.open(defineEventLog("orders", { schema: z.string() }));
+    await (await program.open(defineQueue("mails", { schema: z.string(), space }))).add("welcome");
+    const orders = await program.open(defineEventLog("orders", { schema: z.string(), space }));
     orders.work("billing", () => Promise.reject(new Error("no card")), { retry: { attempts: 1 } });
     await cluster.sleep(1_000);
     await orders.append("A-7");
@@ -224,8 +228,8 @@ test("a lock is listed with its holder, its token and its waiters", () =>
   inCluster(async (cluster) => {
     const { program, data } = await start(cluster);
     const waiter = await startClient(cluster);
-    const lock = await program.lock("façade");
-    waiter.lock("façade").catch(() => {}); // it waits until the test ends
+    const lock = await program.lock("façade", { space });
+    waiter.lock("façade", { space }).catch(() => {}); // it waits until the test ends
     await cluster.sleep(2_000);
     const holder = {
       peer: program.peer,
@@ -233,13 +237,14 @@ test("a lock is listed with its holder, its token and its waiters", () =>
       leaseMs: 10_000,
       sinceMs: expect.any(Number),
     };
-    expect(await listLocks(data)).toEqual({
+    expect(await listLocks(data, { space })).toEqual({
       locks: [{ name: "façade", kind: "lock", holder, waiting: 1, waiters: [waiter.peer] }],
       total: 1,
     });
 
     // The successor's time counts from the handover, and not from when it began to wait.
-    const sinceMs = async () => (await listLocks(data)).locks[0]?.holder?.sinceMs ?? Number.NaN;
+    const sinceMs = async () =>
+      (await listLocks(data, { space })).locks[0]?.holder?.sinceMs ?? Number.NaN;
     const firstMs = await sinceMs();
     await lock.release();
     expect(await sinceMs()).toBeGreaterThanOrEqual(firstMs + 2_000);
@@ -248,22 +253,25 @@ test("a lock is listed with its holder, its token and its waiters", () =>
 test("all locks are listed and found by name, beyond the 256 of one answer", { tags: "slow" }, () =>
   inCluster(async (cluster) => {
     const { program, data } = await start(cluster);
-    await Promise.all(Array.from({ length: 300 }, (_, at) => program.lock(`a:${at}`)));
-    await program.lock("deploy");
+    await Promise.all(Array.from({ length: 300 }, (_, at) => program.lock(`a:${at}`, { space })));
+    await program.lock("deploy", { space });
     const waiter = await startClient(cluster);
-    for (let at = 0; at < 12; at++) waiter.lock("deploy").catch(() => {}); // they wait until the test ends
+    for (let at = 0; at < 12; at++) waiter.lock("deploy", { space }).catch(() => {}); // they wait until the test ends
     await cluster.sleep(2_000);
-    const { locks, total } = await listLocks(data);
+    const { locks, total } = await listLocks(data, { space });
     expect([total, new Set(locks.map(({ name }) => name)).size]).toEqual([301, 301]);
     expect(locks.at(-1)).toMatchObject({ holder: { peer: program.peer }, waiting: 12 });
-    expect(await listLocks(data, { name: "deploy" })).toEqual({ locks: [locks.at(-1)], total: 1 });
+    expect(await listLocks(data, { name: "deploy", space })).toEqual({
+      locks: [locks.at(-1)],
+      total: 1,
+    });
   }),
 );
 
 test("a collection with a malformed entry is reported as such, beside the others", () =>
   inCluster(async (cluster) => {
     const { program, list } = await start(cluster);
-    const Best = definePriorityQueue("best", { schema: z.string() });
+    const Best = definePriorityQueue("best", { schema: z.string(), space });
     await program.open(Prices);
     await program.data.client.run(call(Best, putEntry, { key: "x", value: new Uint8Array(1) }));
     expect(await list()).toMatchObject([
@@ -285,7 +293,7 @@ test(
   () =>
     inCluster(async (cluster) => {
       const { program, data, entries } = await start(cluster);
-      const numbers = { schema: z.number() };
+      const numbers = { schema: z.number(), space };
       await program.open(defineMap("map", numbers));
       await program.open(defineSet("set", numbers));
       await program.open(defineCell("cell", numbers));
@@ -334,7 +342,7 @@ test("a write between the check and the save is not overwritten", () =>
 test("a value that has moved to the index of another is not deleted in its place", () =>
   inCluster(async (cluster) => {
     const { program, data } = await start(cluster);
-    const list = await program.open(defineList("list", { schema: z.number() }));
+    const list = await program.open(defineList("list", { schema: z.number(), space }));
     await list.pushMany([1, 2, 3]);
     const ifUnchanged = await see(await openByName(data, "list"), "1");
     const remove = (inside: Opened) => removeEntry(inside, "1");
