@@ -257,7 +257,7 @@ test("the doctor finds names that are in two spaces", async () => {
     await vi.waitUntil(async () => !(await one.schedule.list().next()).done, 30_000);
   await lost.close();
   await events.connect(at(home));
-  await vi.waitUntil(() => home.data.client.spaces().length === 2, 30_000);
+  await vi.waitUntil(() => home.data.client.spaces().served.length === 2, 30_000);
   const { exitCode, findings } = await doctor(ward(home));
   const texts = findings.flatMap(({ check, text }) => (check === "spaces" ? [text] : []));
   expect(texts.sort()).toEqual([

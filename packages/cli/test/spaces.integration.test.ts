@@ -18,6 +18,7 @@ import {
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { z } from "zod";
 import { Interrupted } from "../src/errors.ts";
+import { exitCodes } from "../src/exit.ts";
 import { procedures } from "../src/inspector/procedures/index.ts";
 import { authorities } from "./authority.ts";
 import { asAuthority, type InvokeOptions, invoke } from "./invoke.ts";
@@ -408,10 +409,18 @@ test("while a space is down, the others are listed and used, and no backup leave
 test("nor does a backup leave out a space whose data nodes were stopped", async () => {
   const stopped = running.get("events");
   if (stopped?.kill("SIGTERM")) await once(stopped, "exit");
-  await vi.waitUntil(() => !client.data.client.spaces().includes("events"), patience);
+  await vi.waitUntil(() => !client.data.client.spaces().served.includes("events"), patience);
   await vi.waitFor(async () => {
     const { err } = await mosaik("data backup stopped.backup");
     expect(err).toContain("the space 'events' does not answer: none of its data nodes answers");
   }, patience);
   await json("data backup stopped.backup --space default,jobs");
+});
+
+test("a name that may be in a stopped space is not called unknown", async () => {
+  const lines = ["event-logs show clicks", "collections drop clicks --yes", "collections ls"];
+  const results = await Promise.all(lines.map((line) => mosaik(line)));
+  for (const { err } of results) expect(err).toContain("mosaik data retire events --force");
+  const { unreachable, noQuorum } = exitCodes;
+  expect(results.map(({ exitCode }) => exitCode)).toEqual([unreachable, unreachable, noQuorum]);
 });

@@ -99,6 +99,7 @@ export {
   type EventStart,
 } from "@mosaik/store/event-log";
 export {
+  allSpaces,
   attachedName,
   type Call,
   type CollectionRef,

@@ -49,14 +49,14 @@ export class SpaceElections implements AsyncDisposable {
   isInChargeOf(space: string): boolean {
     // A space that no data node announces has no election, so the leader of the first space takes its rows. A data node
     // that serves all spaces, as on a laptop, accepts them. Otherwise they are held with an error that says why.
-    const [first = defaultSpace] = this.#node.data.client.spaces();
+    const [first = defaultSpace] = this.#node.data.client.spaces().served;
     return this.#led.has(this.#campaigns.has(space) ? space : first);
   }
 
-  /** Stands for election in the spaces that exist now, and in no others. */
+  /** Stands for election in the spaces that are served now, and in no others. */
   syncSpaces(): void {
     if (this.signal.aborted) return;
-    const spaces = this.#node.data.client.spaces();
+    const spaces = this.#node.data.client.spaces().served;
     for (const space of spaces) if (!this.#campaigns.has(space)) this.#campaign(space);
     for (const [space, { stop }] of this.#campaigns)
       if (!spaces.includes(space)) stop.abort(new MosaikError("CLOSED", "the space is gone"));

@@ -11,6 +11,7 @@
  */
 
 import {
+  allSpaces,
   clusterIdOf,
   type KeyspaceClient,
   MosaikError,
@@ -52,19 +53,16 @@ export interface BindResult {
   readonly waitingRows: number;
 }
 
-/** Gives a table to the data that this network has now. */
+/** Gives a table to the data that this network has now. @throws `UNAVAILABLE` if a space is missing. */
 export async function bindTable(
   parts: OwnershipParts,
   decision: BindOptions["waitingRows"],
   signal: AbortSignal,
 ): Promise<BindResult> {
   const { client, network } = parts;
-  await client.meetNetwork({ signal });
-  const clusterIds = Object.fromEntries(
-    await Promise.all(
-      client.spaces().map(async (space) => [space, await clusterIdOf(client, space, { signal })]),
-    ),
-  );
+  const clusterIds: Record<string, string> = {};
+  for await (const spaces of allSpaces(client, { signal }))
+    for (const space of spaces) clusterIds[space] = await clusterIdOf(client, space, { signal });
   return withRows(parts, signal, async (rows) => {
     await rows.identify(); // its error explains a missing table
     for (;;) {
@@ -188,7 +186,7 @@ export class OwnershipCheck {
     if (recorded.includes(space))
       return `it belongs to a network that is also named "${network}", but has other data in the space "${space}"`;
     // A new space belongs to the table's data if it shares a network with one of the recorded spaces.
-    const sharedSpaces = client.spaces().filter((other) => recorded.includes(other));
+    const sharedSpaces = client.spaces().served.filter((other) => recorded.includes(other));
     const confirm = async (other: string): Promise<void> => {
       const clusterId = await clusterIdOf(client, other, { signal });
       if (clusterId !== owner.clusterIds[other]) throw new Error("that space has other data");

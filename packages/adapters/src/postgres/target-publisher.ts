@@ -100,7 +100,7 @@ export class TargetPublisher {
 
   async #makeClaim(candidates: readonly SendableRow[]): Promise<PublisherResult> {
     const { client, outbox, report, signal } = this.#parts;
-    const isServed = (space: string): boolean => client.spaces().includes(space);
+    const isServed = (space: string): boolean => client.spaces().served.includes(space);
     const [first] = candidates as [SendableRow]; // a batch has at least one row
     const { entry } = candidates.find((each) => isServed(each.entry.space)) ?? first;
     const target = { name: entry.name, space: entry.space };

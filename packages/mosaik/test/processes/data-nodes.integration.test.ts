@@ -106,7 +106,7 @@ test("a busy queue moves to another space, runs each job once, and no longer nee
 
   // Another node moves the queue, so the adder and the workers have to find out by themselves.
   const { data } = (await startCluster(context, { seeds: node.addresses })).node;
-  await expect.poll(() => data.client.spaces(), patience).toContain("jobs");
+  await expect.poll(() => data.client.spaces().served, patience).toContain("jobs");
   await patiently(() => moveData(data.client, { to: "jobs", collections: [Jobs.name] }));
   expect(await patiently(() => data.list())).toMatchObject([{ name: Jobs.name, space: "jobs" }]);
   await allGoOn();

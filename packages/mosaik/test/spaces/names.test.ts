@@ -164,6 +164,7 @@ test("nothing is created while the default space is down", { tags: "slow" }, asy
   const refusal = { code: "UNAVAILABLE", message: expect.stringContaining('space "default"') };
   await expect(node.open(defineMap("new", { schema, space }))).rejects.toMatchObject(refusal);
   await expect(old.set("a", "1")).rejects.toMatchObject(refusal);
+  await cluster.restart(home);
   expect(await placesIn(node)).toEqual([]);
 });
 

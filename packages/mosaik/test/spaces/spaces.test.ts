@@ -194,7 +194,8 @@ describe("a changed space", () => {
     await cluster.restart(home);
     await expect(home.open(defineMap("clicks", { schema }))).rejects.toThrow('the space "events"');
     await home.open(Orders);
-    expect(await placesIn(home)).toEqual(["orders in default"]);
+    await cluster.restart(events);
+    expect(await placesIn(home)).toEqual(["clicks in events", "orders in default"]);
   });
 
   test("elects one node, although two releases disagree about the space", {

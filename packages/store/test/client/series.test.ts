@@ -115,7 +115,7 @@ describe("a series to distant data nodes", () => {
     inCluster(async (cluster) => {
       const source = await cluster.dataNode({ founders: 1 });
       const target = await cluster.dataNode({ founders: 1, space: "other" });
-      await cluster.until(() => source.data.client.spaces().includes("other"), 60_000);
+      await cluster.until(() => source.data.client.spaces().served.includes("other"), 60_000);
       const { lines } = await warmClient(cluster);
       let pushing: Promise<void> | undefined;
       await moveData(

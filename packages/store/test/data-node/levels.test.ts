@@ -172,7 +172,7 @@ test("a set moves only to a space that has reached the level of its source", { t
   inCluster(async (cluster) => {
     const source = await cluster.dataNode({ ...next, founders: 1 });
     const target = await cluster.dataNode({ founders: 1, space: "orders" });
-    await cluster.until(() => source.data.client.spaces().includes("orders"), 60_000);
+    await cluster.until(() => source.data.client.spaces().served.includes("orders"), 60_000);
     await (await source.open(Stock)).set("nail", 1);
     const move = () => moveData(source.data.client, { collections: ["stock"], to: "orders" });
     await expect(move()).rejects.toThrow('upgrade all data nodes of "orders" first');

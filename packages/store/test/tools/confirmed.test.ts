@@ -200,7 +200,7 @@ describe("a confirmed drop", () => {
       });
       await cluster.dataNode({ founders: 1, space: "other" });
       const node = await cluster.client();
-      await cluster.until(() => node.data.client.spaces().includes("other"), 60_000);
+      await cluster.until(() => node.data.client.spaces().served.includes("other"), 60_000);
       const map = await node.open(defineMap("map", { schema: z.number() }));
       await map.set("a", 1);
       const tool = await server.diagnostics.inspect(server.peer);

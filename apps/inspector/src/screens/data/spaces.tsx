@@ -38,10 +38,10 @@ export function SpaceBadge({
 export function SpaceNotices(props: {
   readonly of: { readonly silentSpaces: readonly string[] } | undefined;
 }) {
-  // The server knows only of spaces whose data nodes are in the catalog.
+  // The view may show the loss of a space before the list is read again.
   const lost = spacesIn(view.value).filter(({ isLost }) => isLost);
   const silent = new Set([...(props.of?.silentSpaces ?? []), ...lost.map(({ name }) => name)]);
-  if (!hasSpaces()) return null;
+  if (!hasSpaces() && silent.size === 0) return null;
   return (
     <>
       {[...silent].map((space) => (

@@ -19,6 +19,7 @@ import { withNode } from "../../network/join.ts";
 import { confirm } from "../../output/confirm.ts";
 import { notice, Printer } from "../../output/printer.ts";
 import {
+  checkAllAnswered,
   chooseSpaces,
   connectToData,
   connectToSpaces,
@@ -132,7 +133,10 @@ export async function dropWholeCollection(
       throw new CliError("USAGE", message, { hint: "choose one with --space" });
     }
     const found = reports.find((report) => report !== undefined);
-    if (found === undefined) throw noCollection(name);
+    if (found === undefined) {
+      checkAllAnswered(spaces, `'${name}' was not found`);
+      throw noCollection(name);
+    }
     const { kind } = found;
     const contents = contentsOf(found);
     const [space] = holders;

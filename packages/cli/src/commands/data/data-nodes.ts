@@ -1,4 +1,5 @@
 import type { PeerId } from "@mosaik/primitives";
+import { quoteArguments } from "@mosaik/primitives/internal";
 import type { Keyspace } from "@mosaik/store";
 import {
   type DataNodeReport,
@@ -56,7 +57,7 @@ export interface DataNodeAnswers {
 }
 
 /**
- * Describes all spaces, the default space first. A space without a running data node is among them until it is retired.
+ * Describes all spaces, the default space first. A space on disk without a running data node is among them until it is retired.
  *
  * @param answers - the result of {@link readDataNodes}, if the caller needs that too.
  * @throws as {@link readDataNodes} does.
@@ -68,7 +69,7 @@ export async function readSpaces(
   answers: Promise<DataNodeAnswers> = readDataNodes(environment, options, session),
 ): Promise<InspectedSpace[]> {
   // A data node may leave the catalog at any moment. Its space is then in this list, or among those that are read next.
-  const served = session.node.data.client.spaces();
+  const { served } = session.node.data.client.spaces();
   const [{ reports, placement }, disappeared] = await Promise.all([
     answers,
     readDisappeared(environment, options, session),
@@ -79,8 +80,10 @@ export async function readSpaces(
     ...served,
     ...disappeared.filter(({ dismissed }) => !dismissed).flatMap(spacesOffered),
   ].filter((space) => !records.some(({ name, state }) => name === space && state === "retired"));
+  // A space in memory ends with its data nodes, so it counts only while they run or are remembered as disappeared.
+  const onDisk = existingSpaces(records.filter(({ state }) => state !== "in-memory"));
   const order = (name: string): string => (name === defaultSpace ? "" : name);
-  const names = [...new Set([...existingSpaces(records), ...unrecorded])];
+  const names = [...new Set([...onDisk, ...unrecorded])];
   return names
     .sort((a, b) => (order(a) < order(b) ? -1 : 1))
     .map((name) => {
@@ -159,6 +162,29 @@ export const spaceColumn: Column<{ readonly space?: string | undefined }> = {
 /** Says why a space is of no use now. */
 export function describeSilent({ name, problem }: Omit<InspectedSpace, "dataNodes">): string {
   return `the space '${name}' does not answer: ${problem}`;
+}
+
+/** What to do about spaces that do not answer. */
+export function hintForSilent(spaces: readonly InspectedSpace[]): string {
+  const gone = spaces.find(
+    ({ name, dataNodes }) => dataNodes.length === 0 && name !== defaultSpace,
+  );
+  if (gone === undefined) return "mosaik data status";
+  return `see mosaik data status; to give up a space with all its data, run mosaik data retire ${quoteArguments(gone.name)} --force`;
+}
+
+/**
+ * Call it before a command says that something does not exist in any of these spaces.
+ *
+ * @param finding - says what was not found.
+ * @throws `UNAVAILABLE` if one of them has no data node that answers, or `NO_QUORUM` if it has too few.
+ */
+export function checkAllAnswered(spaces: readonly InspectedSpace[], finding: string): void {
+  const silent = spaces.filter(({ problem }) => problem !== undefined);
+  if (silent.length === 0) return;
+  const message = `${finding}, but ${silent.map(describeSilent).join("; ")}`;
+  const code = silent.some(({ dataNodes }) => dataNodes.length === 0) ? "UNAVAILABLE" : "NO_QUORUM";
+  throw new CliError(code, message, { hint: hintForSilent(silent) });
 }
 
 /**

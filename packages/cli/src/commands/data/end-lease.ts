@@ -10,9 +10,9 @@ import { confirm } from "../../output/confirm.ts";
 import { learnedName, peerLabel } from "../../output/peer-label.ts";
 import { Printer, shortenId } from "../../output/printer.ts";
 import {
+  checkAllAnswered,
   chooseSpaces,
   connectToSpaces,
-  describeSilent,
   type InspectedSpace,
   quoted,
 } from "./data-nodes.ts";
@@ -138,10 +138,6 @@ async function findSpace(
     const message = `${subject} has leases in the spaces ${quoted(found)}, so nothing has changed`;
     throw new CliError("USAGE", message, { hint: "choose one with --space" });
   }
-  const silent = spaces.filter(({ problem }) => problem !== undefined);
-  if (found.length === 0 && silent.length > 0) {
-    const message = `no lease on ${subject} was found, but ${silent.map(describeSilent).join("; ")}`;
-    throw new CliError("NO_QUORUM", message, { hint: "mosaik data status" });
-  }
+  if (found.length === 0) checkAllAnswered(spaces, `no lease on ${subject} was found`);
   return found[0] ?? spaces[0]?.name;
 }

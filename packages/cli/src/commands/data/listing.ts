@@ -9,6 +9,7 @@ import {
   chooseSpaces,
   connectToSpaces,
   describeSilent,
+  hintForSilent,
   type Intent,
   type SpacesFlag,
   spaceColumn,
@@ -72,6 +73,6 @@ export async function listData<Row extends Facts>(
     if (silent.length === 0) return;
     const message = `the list is incomplete, because ${silent.join("; ")}`;
     if (options.watch !== undefined) return notice(environment, options, message);
-    throw new CliError("NO_QUORUM", message, { hint: "mosaik data status" });
+    throw new CliError("NO_QUORUM", message, { hint: hintForSilent(spaces) });
   });
 }

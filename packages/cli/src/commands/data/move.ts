@@ -19,7 +19,7 @@ import { confirm } from "../../output/confirm.ts";
 import { factLines, notice, Printer } from "../../output/printer.ts";
 import { ProgressLine, progressEveryMs } from "../../output/progress.ts";
 import type { Line } from "../../output/text.ts";
-import { connectToData, connectToSpaces, quoted } from "./data-nodes.ts";
+import { checkAllAnswered, connectToData, connectToSpaces, quoted } from "./data-nodes.ts";
 
 /** Options of `data move`. `drain` is in milliseconds. */
 export type MoveFlags = ActFlags & {
@@ -173,8 +173,10 @@ async function callOff(environment: Environment, options: MoveFlags): Promise<vo
     const [chosen] = moves;
     if (chosen === undefined) {
       const { from, to } = options;
-      const message = `no move${from ? ` from '${from}'` : ""}${to ? ` to '${to}'` : ""} is under way`;
-      throw new CliError("NOT_FOUND", message, { hint: "mosaik data status" });
+      const subject = `no move${from ? ` from '${from}'` : ""}${to ? ` to '${to}'` : ""}`;
+      const parties = spaces.filter(({ name }) => (from ?? to ?? name) === name);
+      checkAllAnswered(parties, `${subject} was found`);
+      throw new CliError("NOT_FOUND", `${subject} is under way`, { hint: "mosaik data status" });
     }
     const routes = moves.map(({ from, to }) => `from '${from}' to '${to}'`).join(", and ");
     if (moves.length > 1) {

@@ -28,12 +28,13 @@ export function foundersCheck(reports: readonly NodeReport[]): Finding[] {
   ];
 }
 
-/** Checks that no name is in two spaces. A network with one space gets no finding. */
+/** Checks that no name is in two spaces. A network that serves one space gets no finding. */
 export async function spaceChecks(
   { data: { client } }: Pick<KeyspaceServices, "data">,
   signal: AbortSignal,
 ): Promise<Finding[]> {
-  if (client.spaces().length < 2) return [];
+  // A missing space is a problem of the network, which the doctor reports by itself.
+  if (client.spaces().served.length < 2) return [];
   const { duplicates, failures } = await findDuplicates(client, { signal });
   const findings = duplicates.slice(0, shownMax).map(findingOf);
   if (duplicates.length > shownMax) {

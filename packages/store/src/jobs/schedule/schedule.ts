@@ -85,7 +85,7 @@ export interface Schedules {
    * queues. A schedule of `node.schedule` appears once a node has been elected for it, and stays
    * until you delete it. They are sorted by queue and name, and read a page at a time.
    *
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes of any space do not answer.
    * @example
    * ```ts
    * for await (const { name, nextAt } of node.schedule.list()) console.log(name, nextAt);

@@ -109,7 +109,7 @@ export async function planMove(
   await client.meetNetwork(wait);
   // An operator who has misspelt a name should not have to wait for its data nodes.
   for (const space of [to, request.from ?? to]) {
-    const isKnown = client.spaces().includes(space) || client.inSpace(space).space !== space;
+    const isKnown = client.spaces().served.includes(space) || client.inSpace(space).space !== space;
     if (!isKnown) throw client.inSpace(space).explain();
   }
   const atTarget = await readMove(client, to, wait);
@@ -266,7 +266,8 @@ async function unfinishedSource(
   isThis: (move: Move | null) => boolean,
   wait: WaitOptions | undefined,
 ): Promise<string | undefined> {
-  const served = client.spaces();
+  // A source that is missing ends its part of the move by itself when it returns.
+  const { served } = client.spaces();
   for (const { from, hasArrived } of (await readMoveState(client, to, wait)).arrivals) {
     if (
       hasArrived &&

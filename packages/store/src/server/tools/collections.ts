@@ -76,9 +76,11 @@ export async function dropByName(
   return true;
 }
 
-/** Resolves once a space has answered a read. */
+/** Resolves once a space has answered a read, and has said which other spaces exist. */
 export async function probeSpace({ client }: ClientHolder, space: string): Promise<void> {
+  const renewed = client.inSpace(space).requestOutlook();
   await client.run(call({ ...inventoryCollection, space }, probe, null));
+  await renewed();
 }
 
 /** The read is addressed to the space, and not to the collection, so that it does not wait for a move. */

@@ -1,3 +1,4 @@
+import { missingSpacesError } from "../../client/all-spaces.ts";
 import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import { inventoryPages } from "../../client/keyspace.ts";
 import { reservedPrefix } from "../../config.ts";
@@ -22,7 +23,7 @@ export async function findDuplicates(
   client: KeyspaceClient,
   options?: WaitOptions,
 ): Promise<{ duplicates: DuplicateName[]; failures: Map<string, unknown> }> {
-  const spaces = client.spaces();
+  const spaces = client.spaces().served;
   const outcomes = await Promise.allSettled(spaces.map((space) => namesIn(client, space, options)));
   const found = new Map<string, Subject & { spaces: Set<string> }>();
   const failures = new Map<string, unknown>();
@@ -45,6 +46,9 @@ export async function findDuplicates(
       });
     }
   }
+  const { served, missing } = client.spaces();
+  for (const space of [...missing, ...served])
+    if (!spaces.includes(space)) failures.set(space, missingSpacesError([space]));
   const duplicates = [...found.values()]
     .filter((one) => one.spaces.size > 1)
     .map((one) => ({ ...one, spaces: [...one.spaces] }));
@@ -56,6 +60,7 @@ async function namesIn(
   space: string,
   options: WaitOptions | undefined,
 ): Promise<{ subjects: Subject[]; listedLocks: number; totalLocks: number }> {
+  await client.inSpace(space).requestOutlook()(options);
   const before = await readMove(client, space, options);
   const { locks, total } = await listLocks({ client }, { ...options, space });
   const subjects: Subject[] = locks.map(({ kind, name }) => ({ sort: kind, name }));

@@ -6,6 +6,7 @@ import { cancelMove, findDuplicates, moveData } from "@mosaik/store/internal";
 import { defineMap } from "mosaik";
 import { z } from "zod";
 import { insist } from "../../jobs/simulation/expectations.ts";
+import { checkOutage } from "./outage.ts";
 import { nameBugs } from "./planted-bugs.ts";
 
 const spaces = ["default", "first", "second"] as const;
@@ -27,6 +28,7 @@ interface Coupons {
  * default space is restored from a backup that knows none of the names, while another space is cut off.
  *
  * No name may exist in two spaces, and a coupon may be redeemed once, and once more for each time that its map was lost.
+ * Last of all, one space is cut off as a whole, and must not count as empty.
  */
 export const names: Workload<null> = {
   name: "names",
@@ -103,6 +105,7 @@ class NamesRun implements WorkloadRun {
       await insist(sim, async () => (await node.open(define(name, space))).set("last", ""));
     }
     await this.#checkOwners();
+    await checkOutage(sim, this.#dice, this.#operator);
   }
 
   *check(): Generator<string> {
@@ -173,7 +176,7 @@ class NamesRun implements WorkloadRun {
       const { duplicates, failures } = await findDuplicates(client);
       for (const { name, spaces: owners } of duplicates)
         this.#sim.violation(`${name} exists in ${owners.join(" and ")}`);
-      if (failures.size === 0 && client.spaces().length === spaces.length) return;
+      if (failures.size === 0 && client.spaces().served.length === spaces.length) return;
       await this.#sim.sleep(500);
     }
   }

@@ -60,10 +60,11 @@ test.each([
 );
 
 test.each([2, 1, 3, 4].slice(0, inject("seedsMax")))(
-  "a name has one owner in seed %i",
+  "a name has one owner, and a space that is down never counts as empty, in seed %i",
   async (seed) => {
     const outcome = await simulate([names], seed);
     expect(outcome).toMatchObject({ violations: [], errors: [] });
     expect(outcome.counts["redemptions"]).toBeGreaterThan(10);
+    expect(outcome.counts["refusalsForOutage"]).toBe(6);
   },
 );
