@@ -9,7 +9,7 @@ import {
 import type { Grant } from "@mosaik/transport";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
-import { defineMap, defineQueue } from "../../src/index.ts";
+import { defineMap, defineQueue, type Transaction } from "../../src/index.ts";
 import { Scene, type SceneNode } from "./scene.ts";
 
 type Visit = (...grants: Grant[]) => Promise<SceneNode>;
@@ -51,6 +51,32 @@ describe.each(["default", "events"])("in the space %s", (space) => {
       expect(await missing(node.lock("theirs", { space }))).toBe("hold:lock:theirs");
     }),
   );
+
+  test("a transaction signals and cancels only with the grant to manage, and within one space", () =>
+    withSpaces(async (client, db) => {
+      const emails = await db.open(Emails);
+      await emails.add("hello", { id: "a" });
+      const [producer, manager] = [
+        await client("add:queue:emails"),
+        await client("manage:queue:emails"),
+      ];
+      const signal = (tx: Transaction) => tx.open(Emails).signal("a", "opened", true);
+      const cancel = (tx: Transaction) => tx.open(Emails).cancel("a");
+      const Elsewhere = defineMap("elsewhere", {
+        schema: z.number(),
+        space: space === "events" ? "default" : "events",
+      });
+      for (const change of [signal, cancel]) {
+        expect(await missing(producer.transaction(change))).toBe("manage:queue:emails");
+        const across = db.transaction((tx) =>
+          Promise.all([change(tx), tx.open(Elsewhere).set("a", 1)]),
+        );
+        await expect(across).rejects.toThrow(/must stay within one space/);
+      }
+      expect([(await emails.get("a"))?.state, await emails.steps("a")]).toEqual(["waiting", []]);
+      await manager.transaction((tx) => Promise.all([signal(tx), cancel(tx)]));
+      expect(await emails.get("a")).toMatchObject({ state: "cancelled", unreceivedSignals: 1 });
+    }));
 
   test("the tools need the same grants", () =>
     withSpaces(async (client, db) => {

@@ -15,8 +15,8 @@ import type { JobRetry, QueueSettings } from "./queue/job.ts";
 import { JobFormat, queueFormats } from "./queue/job-format.ts";
 import { queueLimits } from "./queue/operations/limits.ts";
 import { orEndless, readDeadlineMs, readSettings } from "./queue/settings.ts";
-import { createTransactionQueue, type TransactionQueue } from "./queue/transaction-queue.ts";
 import { Queue, type WorkerRules } from "./queue-handle.ts";
+import { createTransactionQueue, type TransactionQueue } from "./transaction-queue.ts";
 
 /** A rate limit: within any period of `perMs` milliseconds, at most `jobs` runs start on all workers together. */
 export interface JobRate {

@@ -50,10 +50,10 @@ export type {
 } from "./queue/operations/records/queue-head.ts";
 export type { WorkerInfo } from "./queue/operations/records/workers.ts";
 export type { RemovedJob } from "./queue/operations/transitions/managing.ts";
-export type { TransactionQueue } from "./queue/transaction-queue.ts";
 export type { QueueChange, QueueEvent, QueueWatchOptions } from "./queue/watch.ts";
 export type { Queue } from "./queue-handle.ts";
 export type { ThreadRun, ThreadWorkOptions } from "./thread/thread-api.ts";
+export type { TransactionQueue } from "./transaction-queue.ts";
 export type {
   CloseWorkerOptions,
   JobHandler,

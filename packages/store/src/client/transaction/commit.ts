@@ -93,7 +93,8 @@ export async function commitAttempt<Value>(
       reportAffinities(client, attempt, fences);
     }
     return undefined;
-  } catch (error) {
+  } catch (thrown) {
+    const error = isSent && attempt.canExplain ? await attempt.explain(thrown) : thrown;
     if (isMosaikError(error, "CONFLICT") && isSent) return { conflict: error, isOfCommit: true };
     // An error that comes before the checks may rest on writes that are never committed. And the failure of a mere
     // validation, even an unknown outcome, is not the caller's: at the head of a round, the attempt needs none.

@@ -100,8 +100,8 @@ export interface Transact {
    * attempt took that long, `LEASE_LOST` if `lock` is no longer held, and `TOO_LARGE` if the commit
    * exceeds 510 KiB. After these errors, and after `QUOTA_EXCEEDED`, `INCOMPATIBLE`, `UNAVAILABLE`
    * or `NO_QUORUM`, nothing was written.
-   * @throws `REJECTED` if an `incrementAtCommit` cannot be applied, or if the collections and the
-   * lock are not all in one space. Nothing was written.
+   * @throws `REJECTED` if an `incrementAtCommit` cannot be applied, if a queue refuses a job or a signal, or if the
+   * collections and the lock are not all in one space. `NOT_FOUND` if a signal has no job. Nothing was written.
    * @throws `UNKNOWN_OUTCOME` if the commit was sent but not confirmed. Either all writes were
    * applied or none, and the callback does not run again.
    * @example
