@@ -8,10 +8,11 @@ import {
   lossesBeforeReservingAll,
   reservationLimits,
   reservationMs,
+  turnLimits,
 } from "../../config.ts";
 import type { CollectionKeys } from "../../engine/head.ts";
 import { bytesOfKeys } from "../../engine/reservations.ts";
-import { allKeys } from "../../engine/transaction/range-set.ts";
+import { allKeys, spanOf } from "../../engine/transaction/range-set.ts";
 import type { KeyspaceClient } from "../client.ts";
 import type { Attempt, ReadingIncrement } from "./attempt.ts";
 import type { LostAttempt } from "./commit.ts";
@@ -31,6 +32,8 @@ export class Conflicts {
   /** Set if one of them was about a key that an increment had read. */
   #increment: ReadingIncrement | undefined;
   #reads: Retry["reads"] | undefined;
+  /** The keys on which its slow attempts have lost. */
+  #lostKeys: readonly CollectionKeys[] = [];
 
   constructor(client: KeyspaceClient, timeoutMs: number) {
     this.#client = client;
@@ -38,7 +41,8 @@ export class Conflicts {
   }
 
   /** Counts a lost attempt whose callback had ended after `ranMs`, and plans the next one. */
-  add({ attempt, startedMs, round }: ScheduledAttempt, loss: LostAttempt, ranMs: number): Retry {
+  add(scheduled: ScheduledAttempt, loss: LostAttempt, ranMs: number): Retry {
+    const { attempt, startedMs, round, reservation } = scheduled;
     const { clock, random } = this.#client.context;
     this.count++;
     if (loss.isOfCommit) this.#lostCommits++;
@@ -48,10 +52,20 @@ export class Conflicts {
     this.#reads = (attempt.conflict && round && this.#reads) ?? attempt.reads("all");
     const backoff = conflictBackoff(clock.monotonic() - startedMs, this.#timeoutMs);
     const [first] = attempt.collections;
+    const isSlow = ranMs >= turnLimits.shortestMs && ranMs < turnLimits.longestMs;
+    if (isSlow) {
+      const keys = [...this.#lostKeys, ...keysOfConflict(attempt, loss.conflict)];
+      this.#lostKeys = keys.slice(-turnLimits.keptLosses);
+    }
+    // A reservation that runs out before the commit would delay others for nothing. That may just have happened to an
+    // attempt that has lost in spite of one, so it tries a turn next.
+    const fitsReservation = ranMs < reservationMs && !(isSlow && reservation !== undefined);
     return {
       reads: this.#reads,
-      // A reservation that runs out before the commit would delay others for nothing.
-      wanted: ranMs < reservationMs ? keysToReserve(attempt, this.#lostCommits) : [],
+      wanted: fitsReservation ? keysToReserve(attempt, this.#lostCommits) : [],
+      ranMs,
+      isSlow,
+      turn: isSlow && this.count >= turnLimits.losses ? { keys: this.#lostKeys, ranMs } : undefined,
       home: first === undefined ? this.#client.inSpace() : this.#client.at(first),
       pauseMs: backoffMs(backoff, this.count, random),
       mayOvertake: this.#lostCommits > 0,
@@ -85,6 +99,14 @@ function remedyFor(increment: ReadingIncrement | undefined): string {
     case undefined:
       return "Let it read less of what others change";
   }
+}
+
+/** The key of a conflict. That of a range or a size names none, so all keys that were used in its collection count. */
+function keysOfConflict(attempt: Attempt, { data }: MosaikError): CollectionKeys[] {
+  const { collection, encodedKey } = data;
+  if (typeof collection === "string" && typeof encodedKey === "string")
+    return [{ name: collection, spans: [spanOf(encodedKey)] }];
+  return attempt.usedKeys().filter(({ name }) => name === collection);
 }
 
 function keysToReserve(attempt: Attempt, lostCommits: number): CollectionKeys[] {

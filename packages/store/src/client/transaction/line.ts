@@ -3,6 +3,7 @@ import { abortable, detached, sleep, waitAtMost } from "@mosaik/primitives/inter
 import { lineLimits, reservationLimits, reservationMs } from "../../config.ts";
 import type { CollectionKeys } from "../../engine/head.ts";
 import { bytesOfKeys } from "../../engine/reservations.ts";
+import { spanOf } from "../../engine/transaction/range-set.ts";
 import type { KeyspaceClient } from "../client.ts";
 import type { HeldReservation } from "../reserver.ts";
 import type { SpaceClient } from "../space-client.ts";
@@ -11,6 +12,7 @@ import { Attempt } from "./attempt.ts";
 import { behindOthers, type EntryRef, entryId, RoundView } from "./round.ts";
 import { RoundPlan, type WriteOutcome } from "./round-plan.ts";
 import { Snapshot } from "./snapshot.ts";
+import { Turn, type TurnRequest, Turns } from "./turns.ts";
 
 // The transactions of one node that read and write a busy key would only defeat each other, so they take turns. A line
 // decides when their attempts run and what they read. Each transaction still runs its own loop and sends its own commit,
@@ -23,6 +25,12 @@ export interface Retry {
   /** The keys to reserve, and the space that has them. */
   readonly wanted: readonly CollectionKeys[];
   readonly home: SpaceClient;
+  /** How long its last callback has taken. */
+  readonly ranMs: number;
+  /** Whether it is so slow that it may need a turn. */
+  readonly isSlow: boolean;
+  /** The turn to take if the attempt runs alone, and without a reservation. */
+  readonly turn: TurnRequest | undefined;
   /** The pause before an attempt without a reservation. */
   readonly pauseMs: number;
   /** Whether its commit may overtake the other writes of its client, as one under a reservation does. */
@@ -40,6 +48,7 @@ export interface ScheduledAttempt {
   /** On the monotonic clock. The fetch of its round counts as a part of the attempt. */
   readonly startedMs: number;
   readonly round?: RoundSignals;
+  readonly turn?: Turn | undefined;
 }
 
 /** How an attempt and its round wait for each other. */
@@ -59,10 +68,12 @@ interface Waiter extends Retry {
   start(scheduled: ScheduledAttempt | undefined): void;
 }
 
-/** The lines of one client, by their entries. */
+/** The lines of one client, by their entries, and its turns. */
 interface Lines {
   readonly byEntry: Map<string, Line>;
+  readonly turns: Turns;
   lastMark: number;
+  lastOrder: number;
 }
 
 const linesOfClients = new WeakMap<KeyspaceClient, Lines>();
@@ -73,47 +84,96 @@ export class Contender implements Disposable {
   readonly earlier: EarlierWrites | undefined;
   readonly #client: KeyspaceClient;
   readonly #lines: Lines;
+  readonly #order: number;
+  /** On the monotonic clock. The second half of its time is its own, so that giving way does not make it time out. */
+  readonly #givesWayUntilMs: number;
   #line: Line | undefined;
   #scheduled: ScheduledAttempt | undefined;
   #hasLeft = false;
 
-  constructor(client: KeyspaceClient, signal: AbortSignal, earlier: EarlierWrites | undefined) {
+  constructor(
+    client: KeyspaceClient,
+    signal: AbortSignal,
+    earlier: EarlierWrites | undefined,
+    timeoutMs: number,
+  ) {
+    const { clock } = client.context;
     this.#client = client;
     this.signal = signal;
     this.earlier = earlier;
-    this.#lines = linesOfClients.get(client) ?? { byEntry: new Map(), lastMark: 0 };
+    this.#lines = linesOfClients.get(client) ?? {
+      byEntry: new Map(),
+      turns: new Turns(clock),
+      lastMark: 0,
+      lastOrder: 0,
+    };
     linesOfClients.set(client, this.#lines);
+    this.#order = ++this.#lines.lastOrder;
+    this.#givesWayUntilMs = clock.monotonic() + timeoutMs / 2;
   }
 
-  /** Begins an attempt outside the lines. Its reservation ends with it. */
-  beginAlone(reservation?: HeldReservation, home?: SpaceClient): ScheduledAttempt {
+  /** Begins an attempt outside the lines. Its reservation or its turn ends with it. */
+  beginAlone(reservation?: HeldReservation, home?: SpaceClient, turn?: Turn): ScheduledAttempt {
     const attempt = new Attempt(this.#client, this.signal, this.earlier);
+    if (turn !== undefined) attempt.beforeFirstRead = () => turn.take();
     this.#scheduled = {
       attempt,
       reservation,
       home,
+      turn,
       startedMs: this.#client.context.clock.monotonic(),
     };
     return this.#scheduled;
   }
 
-  /** A conflict for an attempt from outside that has changed a key with a line. It would lose, or defeat a whole round. */
-  giveWay({ attempt, reservation }: ScheduledAttempt): MosaikError | undefined {
-    const busy = reservation === undefined ? this.#busyEntryOf(attempt) : undefined;
-    return busy && behindOthers(busy[0].name);
+  /** If the commit of an attempt has to wait for a turn, returns a promise after which to ask again. */
+  waitToCommit(
+    { attempt, round, reservation }: ScheduledAttempt,
+    ranMs: number,
+  ): Promise<unknown> | undefined {
+    // A round or a reservation would hold up others meanwhile, so such an attempt gives way by losing.
+    if (round !== undefined || reservation !== undefined || attempt.conflict) return undefined;
+    return this.#waitForTurn(attempt, ranMs);
+  }
+
+  /**
+   * Call it right before a commit. It returns a conflict for an attempt that would defeat a turn, and for one from
+   * outside that has changed a key with a line, because that would lose, or defeat a whole round.
+   */
+  giveWay({ attempt, reservation, turn }: ScheduledAttempt): MosaikError | undefined {
+    const defeated = this.#turnDefeatedBy(attempt);
+    if (defeated !== undefined) {
+      const isCovered = ([{ name }, key]: EntryRef) =>
+        defeated.keys.overlaps([{ name, spans: [spanOf(key)] }]);
+      const entry = attempt.reads("written").find(isCovered);
+      return behindOthers(entry?.[0].name, entry?.[1]);
+    }
+    const mayGoFirst = reservation !== undefined || turn !== undefined;
+    const busy = mayGoFirst ? undefined : this.#busyEntryOf(attempt);
+    if (busy !== undefined) return behindOthers(busy[0].name, busy[1]);
+    this.#lines.turns.commitBegins(attempt);
+    return undefined;
   }
 
   /** Waits after a conflict: in a line if there is one to join or to begin, or else for a reservation or a pause. */
   async nextAttempt(lost: Attempt, conflict: MosaikError, retry: Retry): Promise<ScheduledAttempt> {
+    const { turns } = this.#lines;
     this.#endAttempt(true);
+    if (retry.isSlow) turns.losers.add(this.#order);
+    const givingWay = this.#waitForTurn(lost, retry.ranMs);
+    if (givingWay !== undefined) {
+      this.#moveTo(undefined);
+      await givingWay;
+    }
     const line = this.#lineAfter(lost, conflict);
     const scheduled = line && (await this.#waitIn(line, retry));
     if (scheduled !== undefined) return scheduled;
     const { wanted, home, pauseMs } = retry;
     const reservation =
       wanted.length > 0 ? await home.reserver.reserve(wanted, this.signal) : undefined;
-    if (reservation === undefined) await sleep(this.#client.context.clock, pauseMs, this.signal);
-    return this.beginAlone(reservation, home);
+    if (reservation !== undefined) return this.beginAlone(reservation, home);
+    await sleep(this.#client.context.clock, pauseMs, this.signal);
+    return this.beginAlone(undefined, home, retry.turn && new Turn(turns, this.#order, retry.turn));
   }
 
   /** Leaves for good. An attempt that is running goes on. */
@@ -125,11 +185,29 @@ export class Contender implements Disposable {
   [Symbol.dispose](): void {
     this.leave();
     this.#endAttempt(false);
+    this.#lines.turns.losers.delete(this.#order);
+  }
+
+  #turnDefeatedBy(attempt: Attempt): Turn | undefined {
+    const turn = this.#lines.turns.defeatedBy(attempt, this.#order);
+    return turn && this.#client.context.clock.monotonic() < this.#givesWayUntilMs
+      ? turn
+      : undefined;
+  }
+
+  #waitForTurn(attempt: Attempt, ranMs: number): Promise<unknown> | undefined {
+    const turn = this.#turnDefeatedBy(attempt);
+    if (turn === undefined) return undefined;
+    const { clock } = this.#client.context;
+    const released = abortable(turn.delay(ranMs), this.signal);
+    return waitAtMost(clock, Math.ceil(this.#givesWayUntilMs - clock.monotonic()), released);
   }
 
   #endAttempt(hasLost: boolean): void {
     const round = this.#scheduled?.round;
     if (round === undefined) this.#scheduled?.reservation?.[Symbol.dispose]();
+    if (this.#scheduled !== undefined) this.#lines.turns.attemptEnded(this.#scheduled.attempt);
+    this.#scheduled?.turn?.release();
     round?.ran.resolve(false);
     round?.ended.resolve(hasLost);
     this.#scheduled = undefined;

@@ -73,7 +73,7 @@ export class RoundView implements SharedView {
 }
 
 /** The conflict of an attempt that gives way to other transactions of its node. */
-export function behindOthers(collection?: string): MosaikError {
+export function behindOthers(collection?: string, encodedKey?: Key): MosaikError {
   const message = "other transactions of this node were changing what the transaction had read";
-  return new MosaikError("CONFLICT", message, { data: { collection } });
+  return new MosaikError("CONFLICT", message, { data: { collection, encodedKey } });
 }

@@ -95,6 +95,11 @@ export interface Transact {
    * A transaction that has lost three times reserves its keys for up to 500 ms, during which other
    * writes to them wait. A short transaction therefore commits even beside a busy counter.
    *
+   * A slower one takes a turn instead: the newer transactions and updates of its own node wait before they write the
+   * keys on which it has lost. A turn ends with its attempt, and at the latest after 500 ms plus twice the time of the
+   * last callback, or after ten seconds. Fast transactions then get the keys for longer than the turn has taken, and none
+   * gives way after half of its `timeoutMs`. Plain writes and other nodes can still defeat a slow transaction.
+   *
    * @throws Whatever the callback throws. Nothing was written.
    * @throws `CONFLICT` if other writes kept interfering until `timeoutMs`, `TIMEOUT` if the first
    * attempt took that long, `LEASE_LOST` if `lock` is no longer held, and `TOO_LARGE` if the commit
@@ -199,7 +204,7 @@ export async function runAttempts<Value>(
   const conflicts = new Conflicts(client, timeoutMs);
   using deadline = new Deadline(clock, timeoutMs, { signal, reason: () => conflicts.timedOut() });
   const terms = { client, fences, lease: lock?.lease, signal, deadline: deadline.signal };
-  using contender = new Contender(client, deadline.signal, client.earlierWrites());
+  using contender = new Contender(client, deadline.signal, client.earlierWrites(), timeoutMs);
   for (let scheduled = contender.beginAlone(); ; ) {
     const { attempt, round } = scheduled;
     checkCanGoOn(terms);
@@ -210,10 +215,15 @@ export async function runAttempts<Value>(
       const refusal = await abortable(nested.beforeCommit(write.collection), deadline.signal);
       if (refusal !== undefined) result = fail(refusal);
     }
-    const ranMs = clock.monotonic() - scheduled.startedMs;
+    const ranMs = clock.monotonic() - scheduled.startedMs - (scheduled.turn?.waitedMs ?? 0);
     if (round !== undefined) {
       round.ran.resolve(result.ok);
       await abortable(round.closed, deadline.signal);
+    }
+    while (result.ok) {
+      const waiting = contender.waitToCommit(scheduled, ranMs);
+      if (waiting === undefined) break;
+      await waiting;
     }
     // After a conflict the outcome of the callback means nothing: it may have caught the error, or wrapped it.
     const conflict = attempt.conflict ?? (result.ok ? contender.giveWay(scheduled) : undefined);

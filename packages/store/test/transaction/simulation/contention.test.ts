@@ -8,5 +8,7 @@ import { contention } from "./contention.ts";
 test.each([1, 2])("transactions commit beside busy writers in seed %i", async (seed) => {
   const { violations, errors, counts } = await simulate([contention], seed);
   expect([...errors, ...violations]).toEqual([]);
-  expect(Object.keys(counts)).toEqual(expect.arrayContaining(["moves", "numbers", "views"]));
+  expect(Object.keys(counts)).toEqual(
+    expect.arrayContaining(["moves", "numbers", "signals", "slowOnes", "views"]),
+  );
 });

@@ -13,8 +13,10 @@ import { z } from "zod";
 import type { Transaction } from "../../../src/client/transaction/transaction.ts";
 import { defineMap } from "../../../src/collections/map/map.ts";
 import { reservationLimits, reservationMs } from "../../../src/config.ts";
+import { JobChanges } from "./job-changes.ts";
 import { Numbering } from "./numbering.ts";
 import { contentionBugs } from "./planted-bugs.ts";
+import { SlowOnes } from "./slow-ones.ts";
 
 /** The busy counter `views`, the `total` into which transactions move it, and the number of `orders`. */
 const Counts = defineMap("contention-counts", { schema: z.number() });
@@ -53,7 +55,8 @@ interface Plan {
 /**
  * Transactions that compete with each other and with plain writes. No count is ever lost or doubled, and the writes of a
  * client keep their order. In a calm cluster, a short transaction commits within ten attempts, a plain write waits for one
- * reservation at most, nobody loses a lock, and no client holds keys for more than half of the time.
+ * reservation at most, nobody loses a lock, and no client holds keys for more than half of the time. A slow
+ * transaction does not starve beside those of its own node. Signals and cancels take effect with their commits.
  */
 export const contention: Workload<Plan> = {
   name: "contention",
@@ -80,6 +83,8 @@ class ContentionRun implements WorkloadRun {
   readonly #competitors: readonly Machine[];
   readonly #hog: Machine;
   readonly #numbering: Numbering;
+  readonly #jobChanges: JobChanges;
+  readonly #slowOnes: SlowOnes;
   /** The increments of `views` that were confirmed, and those that may have been applied. */
   readonly #views = { confirmed: 0, inDoubt: 0 };
   #stalls: readonly Disposable[] = [];
@@ -91,6 +96,8 @@ class ContentionRun implements WorkloadRun {
     this.#sim = sim;
     this.#plan = plan;
     this.#numbering = new Numbering(sim);
+    this.#jobChanges = new JobChanges(sim);
+    this.#slowOnes = new SlowOnes(sim);
     this.#writers = [0, 1].map((at) => sim.addMachine({ name: `writer ${at}` }));
     this.#competitors = [0, 1].map((at) => sim.addMachine({ name: `competitor ${at}` }));
     this.#hog = sim.addMachine({ name: "hog" });
@@ -143,17 +150,23 @@ class ContentionRun implements WorkloadRun {
     for (const [at, competitor] of this.#competitors.entries()) {
       repeat(competitor, competitors, (process) => this.#compete(process));
       repeat(competitor, 1, (process) => this.#numbering.burst(process));
+      repeat(competitor, 1, (process) => this.#jobChanges.burst(process));
       repeat(competitor, at === 0 ? 1 : 0, (process) => this.#view(process));
       repeat(competitor, at === 1 ? 5 : 0, (process) => this.#addReading(process));
     }
     if (hog !== "none") repeat(this.#hog, 12, (process) => this.#hoard(process));
     const startedAt = sim.now;
+    // An episode outlasts the other work, and must not count as time in which the hog could have held keys.
+    const process = this.#competitors[1]?.process;
+    const slowOnes =
+      process && this.#repeat(process, goesOn, () => this.#slowOnes.episode(process));
     await Promise.all(loops);
     // Its last reservations are charged only when they end.
     const allowedMs =
       (sim.now - startedAt + reservationMs) / 2 + reservationLimits.perClient * reservationMs;
     if (this.#isCalmSince(startedAt) && this.#hoardedMs > allowedMs)
       sim.violation(`a client has held keys for ${this.#hoardedMs} of ${sim.now - startedAt} ms`);
+    await slowOnes;
   }
 
   /** No reservation is left that would stop a write, and all counts add up. */
@@ -165,6 +178,7 @@ class ContentionRun implements WorkloadRun {
       Promise.all([tx.open(Counts).getMany(["views", "total", "orders"]), tx.open(Orders).size()]),
     );
     await this.#numbering.check(node);
+    await this.#jobChanges.check(node);
     const { confirmed, inDoubt } = this.#views;
     if (views + total < confirmed || views + total > confirmed + inDoubt)
       this.#sim.violation(

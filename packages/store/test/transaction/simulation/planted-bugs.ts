@@ -26,4 +26,24 @@ export const contentionBugs: readonly PlantedBug[] = [
     violation: /rests on a write that was never committed/,
     seed: 1,
   },
+  {
+    name: "nobody-gives-way",
+    bug: "newer transactions commit during the turn of a slow one",
+    patches: [{ from: 'turn.state === "held" && turn.order < order', to: "false" }],
+    violation: /a slow transaction has needed \d+ attempts/,
+    needs: isCalm,
+    seed: 1,
+  },
+  {
+    name: "signal-leaves-its-transaction",
+    bug: "a transaction also sends its signal at once, in each attempt",
+    patches: [
+      {
+        from: "transaction.defer(call(queue, signalJob,",
+        to: "((sent) => transaction.defer(sent, void client.write([sent], { isInternal: true }).catch(() => {})))(call(queue, signalJob,",
+      },
+    ],
+    violation: /but its job has \d+ signals/,
+    seed: 1,
+  },
 ];
