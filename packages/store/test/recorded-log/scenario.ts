@@ -30,7 +30,7 @@ import { schedulesCollection } from "../../src/jobs/schedule/record-operations.t
 import { receiptsName, storeReceipt } from "../../src/outbox/receipt-operations.ts";
 import { createGroup } from "../../src/replay/consumer-groups/operations/group-operations.ts";
 import { groupRef } from "../../src/replay/event-log/group-names.ts";
-import { defineEventLog } from "../../src/replay/event-log/index.ts";
+import { defineEventLog, type EventLog } from "../../src/replay/event-log/index.ts";
 import {
   recordEvents,
   recordRound,
@@ -320,6 +320,7 @@ async function useEventLogs({ node, cluster }: Stage): Promise<void> {
   await worker.close();
   await log.consumerGroup("billing").seek("first");
   await log.consumerGroup("billing").delete();
+  await discardKey(log, cluster);
   const recorded = { name: "recorded", kind: "event-log", codec: "raw", space: "default" };
   await node.data.client.run(
     call(recorded, recordEvents, { source: encodeKey("a"), sequence: 0, events: [{ value }] }),
@@ -341,6 +342,21 @@ async function useEventLogs({ node, cluster }: Stage): Promise<void> {
     call(recorded, recordEvents, { source: encodeKey("a"), sequence: 7, events: [{ value }] }),
   );
   await node.data.client.run(call(groupRef(recorded, "audit"), createGroup, { kind: "first" }));
+}
+
+/** Removes a job, a waiting event and an event ahead of the group, which the next worker passes over. */
+async function discardKey(log: EventLog<number>, cluster: Stage["cluster"]): Promise<void> {
+  const noAnswer = Object.assign(new Error("no answer"), { stack: "no answer" });
+  const retry = { backoffMs: 60_000, maxBackoffMs: 60_000 };
+  const failing = log.work("hooks", () => Promise.reject(noAnswer), { retry });
+  await cluster.sleep(300);
+  await failing.close();
+  await log.appendMany(["ann", "bob"].map((key) => ({ value: 3, key })));
+  await log.consumerGroup("hooks").discardKey("ann");
+  const worker = log.work("hooks", () => {});
+  await cluster.sleep(300);
+  await worker.close();
+  await log.consumerGroup("hooks").delete();
 }
 
 /** The count of missing items goes into the mail of a first run, the job of a retry, and a dead letter. */
