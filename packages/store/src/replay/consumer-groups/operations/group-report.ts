@@ -14,8 +14,11 @@ import { countedSeeksLevel, readSeeks } from "./group-seek.ts";
 import { readFirstWaiting } from "./key-cursors.ts";
 import { readRemovalSummary } from "./removed-keys.ts";
 
-/** The status of a consumer group, with what tools and health checks need in addition. */
-export interface ConsumerGroupReport extends Omit<ConsumerGroupStatus, "waitingKeys"> {
+/**
+ * The status of a consumer group, with what tools and health checks need in addition. It never has `waitingKeys`,
+ * because it reaches peers that may not read the log.
+ */
+export interface ConsumerGroupReport extends ConsumerGroupStatus {
   readonly log: string;
   /**
    * How long ago the oldest event that it still has to handle was appended, in milliseconds; 0 if
