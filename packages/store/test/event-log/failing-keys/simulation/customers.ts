@@ -10,7 +10,10 @@ import { type Plan, settings } from "./plan.ts";
 /** The keys of a seed, as customers whose endpoints get the events of a log. Most of those endpoints are down. */
 export class Customers {
   readonly healthy: readonly string[] = range(0, settings.healthyKeys).map((at) => `healthy ${at}`);
-  /** The keys whose events fail at present, beginning with the longest backlogs. */
+  /** Two halves of the failing keys with the longest backlogs. Only the first may recover before the end. */
+  readonly flaky: readonly string[] = range(0, 15).map((at) => `failing ${2 * at}`);
+  readonly hopeless: readonly string[] = range(0, 15).map((at) => `failing ${2 * at + 1}`);
+  /** The keys whose events fail at present. */
   readonly down: Set<string>;
   readonly #stage: Stage<Plan>;
   readonly #dice: Dice;

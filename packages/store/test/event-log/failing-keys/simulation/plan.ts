@@ -7,7 +7,7 @@ export type Turmoil = "rise" | "later";
 /** What a seed consists of. */
 export interface Plan extends Pick<EventsPlan, "retain" | "behaviours"> {
   readonly dataNodes: number;
-  /** `replay` is moved, and `billing` has waiting events discarded. */
+  /** `replay` is moved, and `billing` has waiting events and whole keys discarded. */
   readonly groups: readonly GroupName[];
   /** Whether cursors and their pages are so small that dozens of events fill several pages. */
   readonly hasLowLimits: boolean;

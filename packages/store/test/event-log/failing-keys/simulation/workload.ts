@@ -13,6 +13,7 @@ import { defineLog, Journal, type Stage, type Value } from "../../simulation/jou
 import { moveGroup } from "../../simulation/move.ts";
 import { WorkerProcess } from "../../simulation/worker-process.ts";
 import { Customers } from "./customers.ts";
+import { discardKey, discardWaiting } from "./discards.ts";
 import { lowLimits, type Plan, planOf, settings, type Turmoil } from "./plan.ts";
 import { plantedBugs } from "./planted-bugs.ts";
 
@@ -91,6 +92,11 @@ class Story implements WorkloadRun {
     return this.#verdict;
   }
 
+  /** The offset of a gap would discard all of that gap, so nothing is discarded under a retention. */
+  get #mayDiscard(): boolean {
+    return this.#stage.plan.groups.includes("billing") && !this.#hasRetention;
+  }
+
   /** Appends the backlogs, at which the groups must stop. Otherwise the rise would have few cursors to convert. */
   async #pileUp(log: EventLog<Value>): Promise<void> {
     const { sim } = this.#stage;
@@ -109,13 +115,14 @@ class Story implements WorkloadRun {
   async #turmoil(log: EventLog<Value>, turmoil: Turmoil): Promise<void> {
     const { sim, plan } = this.#stage;
     const { move, retention, groups, fullDuring } = plan;
+    if (this.#mayDiscard) await discardWaiting(this.#stage, log, this.#customers.down, this.#dice);
+    if (this.#mayDiscard && turmoil === "later") await this.#discardKeys(log);
     const deeds = [
       () => this.#append(log, this.#customers.drawKeys(0.1)),
       () => this.#recoverSome(),
       () => this.#inflictFaults(),
     ];
-    if (turmoil === "rise") deeds.push(() => this.#raiseLevel());
-    if (groups.includes("billing")) await this.#discardSome(log);
+    if (turmoil === "rise") deeds.push(() => this.#raiseLevel(log));
     if (groups.includes("replay") && move.during === turmoil) deeds.push(() => this.#move(log));
     if (retention?.during === turmoil) deeds.push(() => this.#retain(log, retention.share));
     if (fullDuring.includes(turmoil)) deeds.push(() => this.#fillSpace());
@@ -129,7 +136,7 @@ class Story implements WorkloadRun {
     await this.#customers.append(this.#operator.runningProcess, log, keys);
   }
 
-  async #raiseLevel(): Promise<void> {
+  async #raiseLevel(log: EventLog<Value>): Promise<void> {
     const { sim, plan } = this.#stage;
     this.#outdated.registry = undefined;
     await this.#outdated.restart(this.#dice.pick(["close", "killed"]), 100);
@@ -138,8 +145,19 @@ class Story implements WorkloadRun {
       () => sim.leaderOf("default")?.status?.machineVersion === latestLevel,
     );
     sim.trace("the level has risen");
+    // The group is still behind, and its cursors still have their overflow ranges. A fault could hide what was discarded.
+    if (this.#mayDiscard && plan.faults.length === 0 && plan.retention?.during !== "rise")
+      await this.#discardKeys(log);
     // The next leader has to go on with whatever the conversion of the cursors has reached.
     if (plan.faults.length > 0 && this.#dice.chance(0.5)) await sim.inflict("kill-leader");
+  }
+
+  /** Discards some keys that never recover before the end, while more of their events arrive. */
+  async #discardKeys(log: EventLog<Value>): Promise<void> {
+    for (const key of this.#dice.sample(this.#customers.hopeless, 3)) {
+      const more = Array.from({ length: 20 }, () => key);
+      await Promise.all([discardKey(this.#stage, log, key), this.#append(log, more)]);
+    }
   }
 
   async #inflictFaults(): Promise<void> {
@@ -150,8 +168,8 @@ class Story implements WorkloadRun {
   /** Lets a few keys with long backlogs succeed for a while, so that they stop in the middle of a page. */
   async #recoverSome(): Promise<void> {
     const { sim, journal } = this.#stage;
-    const { down } = this.#customers;
-    const keys = this.#dice.sample([...down].slice(0, 30), 8);
+    const { down, flaky } = this.#customers;
+    const keys = this.#dice.sample(flaky, 8);
     const runs = Object.values(journal.groups).map((group) => group.runs);
     const marks = runs.map(({ length }) => length);
     for (const key of keys) down.delete(key);
@@ -179,31 +197,6 @@ class Story implements WorkloadRun {
     sim.trace(`the log keeps ${bytes} bytes`);
     this.#hasRetention = true;
     await insist(sim, () => log.configure({ retain: { bytes } }));
-  }
-
-  /** Discards events that wait behind a failing event. The group must find each of them, wherever it lists them. */
-  async #discardSome(log: EventLog<Value>): Promise<void> {
-    const { sim, journal } = this.#stage;
-    // The offset of a gap would discard all of that gap.
-    if (this.#hasRetention) return;
-    const { runs, discarded } = journal.groups.billing;
-    const group = log.consumerGroup("billing");
-    const reached = (await group.status())?.nextOffset ?? 0;
-    const started = new Set(runs.map(({ offset }) => offset));
-    const waiting = [...journal.log]
-      .filter(([, { key = "" }]) => this.#customers.down.has(key))
-      .map(([offset]) => offset)
-      .filter((offset) => offset < reached && !started.has(offset) && !discarded.has(offset));
-    // All events of one key empty whole pages, and the others leave holes in them.
-    const { key } = journal.log.get(this.#dice.pick(waiting)) ?? {};
-    const ofKey = waiting.filter((offset) => journal.log.get(offset)?.key === key).slice(2, 100);
-    const offsets = new Set([...this.#dice.sample(waiting, 60), ...ofKey]);
-    sim.trace(`discard ${[...offsets]}`);
-    const reported = await group.discard(offsets);
-    if (reported.length !== offsets.size)
-      sim.violation(`of ${offsets.size} waiting events, ${reported.length} were discarded`);
-    for (const offset of reported) discarded.add(offset);
-    sim.count("discardedEvents", reported.length);
   }
 
   /** Writes ever smaller values until the space has no room for a hundred bytes. */
@@ -282,7 +275,7 @@ class Story implements WorkloadRun {
         ...letters.map(({ offset, error }) => `${offset} is a dead letter: ${error}`),
         ...group.runs
           .filter(({ offset, hasSucceeded }) => hasSucceeded && group.discarded.has(offset))
-          .map(({ offset }) => `${offset} was handled, although it was discarded while it waited`),
+          .map(({ offset }) => `${offset} was handled, although it was discarded`),
         ...checkGroup(this.#stage, name, ending),
       ];
       for (const problem of problems.slice(0, 20))
