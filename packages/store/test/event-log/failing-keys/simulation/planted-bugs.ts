@@ -8,12 +8,15 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     bug: "the conversion of a cursor drops the first event of its overflow range",
     patches: [
       {
-        from: "if (!this.mayStep()) break;",
-        to: `if (cursor.overflow === null && this.#pagesOf(cursor).remove(offset)) this.#counts.events--;
-          if (!this.mayStep()) break;`,
+        from: "const offset = --cursor.overflow.to;",
+        to: `const offset = --cursor.overflow.to;
+          if (cursor.overflow.count === 1 && this.#events.at(offset).event.key === key) {
+            if (this.#leaveOverflow(cursor, cursor.overflow, offset)) this.#counts.events--;
+            break;
+          }`,
       },
     ],
-    violation: /was not handled, is no dead letter, lies in no gap/,
+    violation: /was not handled, is no dead letter, lies in no gap|discarding .* has left/,
     needs: ({ hasLowLimits, retention }) => hasLowLimits && retention === undefined,
     seed: 6,
   },
