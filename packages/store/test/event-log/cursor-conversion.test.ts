@@ -60,12 +60,11 @@ class StoppedGroup {
     const context = { level: machine.level, now: 0, table: machine.view.bind(machine) };
     const table = machine.view(group);
     const head = readQueueHead(table);
-    const ann: number[] = [];
-    for (let from: number | undefined = 0; from !== undefined; ) {
-      const page = readWaitingOffsets(table, encodeKey("ann"), from, 3, machine.view(numbers()));
-      ann.push(...page.offsets);
-      from = page.next;
-    }
+    // An overflow range also yields the offsets of other keys.
+    const all = { from: 0, to: Number.MAX_SAFE_INTEGER, reverse: false };
+    const ann = [...readWaitingOffsets(table, encodeKey("ann"), all)].filter(
+      (offset) => keyOf(offset) === "ann",
+    );
     return {
       limit: reachedLimit(head, context),
       overflows: head.feed?.cursors.overflows,

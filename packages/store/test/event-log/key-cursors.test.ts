@@ -1,5 +1,5 @@
 import { seededRandom } from "@mosaik/primitives";
-import { Dice } from "@mosaik/simulator";
+import { randomInteger } from "@mosaik/primitives/internal";
 import { describe, expect, it } from "vitest";
 import { encodeKey } from "../../src/engine/encoding/key-format.ts";
 import type { WriteContext } from "../../src/engine/operation.ts";
@@ -79,32 +79,28 @@ class Group implements Table {
 
 const ann = encodeKey("ann");
 
-function listAll(group: Group, key: Key, limit: number): number[] {
-  const all: number[] = [];
-  for (let from: number | undefined = 0; from !== undefined; ) {
-    const { offsets, next } = readWaitingOffsets(group, key, from, limit, group);
-    all.push(...offsets);
-    from = next;
-  }
-  return all;
+function listAll(group: Group, key: Key, reverse: boolean): number[] {
+  return [...readWaitingOffsets(group, key, { from: 0, to: Number.MAX_SAFE_INTEGER, reverse })];
 }
 
 describe("the cursors of keys", () => {
   it.each([1, 2, 5])("behave like lists, with pages of %i runs", (pageRuns) => {
     lowerLimits(logLimits, { pageRuns, longCursorEvents: 4 });
-    const dice = new Dice(seededRandom(pageRuns));
+    const random = seededRandom(pageRuns);
+    const between = (min: number, max: number): number => randomInteger(random, min, max);
+    const pick = <Item>(items: readonly Item[]) => items[between(0, items.length - 1)] as Item; // the index is in range
     const group = new Group();
     // The bytes of one key begin with those of another.
     const lists = new Map<Key, number[]>([ann, `${ann}\0`, encodeKey("bob")].map((k) => [k, []]));
     let next = 2 ** 32 - 500;
     for (let step = 0; step < 600; step++) {
-      const [key, list] = dice.pick([...lists]);
-      const some = (list[dice.between(0, list.length)] ?? next) + dice.between(0, 1);
-      const action = dice.pick(["push", "push", "batch", "discard", "back", "removal"] as const);
+      const [key, list] = pick([...lists]);
+      const some = (list[between(0, list.length)] ?? next) + between(0, 1);
+      const action = pick(["push", "push", "batch", "discard", "back", "removal"] as const);
       group.write((cursors) => {
         if (action === "push") {
-          for (const _ of range(0, dice.between(1, 30))) {
-            next += dice.pick([1, 1, 2, 300]);
+          for (const _ of range(0, between(1, 30))) {
+            next += pick([1, 1, 2, 300]);
             cursors.push(key, next);
             list.push(next);
           }
@@ -113,25 +109,27 @@ describe("the cursors of keys", () => {
             expect(cursors.remove(key, offset)).toBe(list.includes(offset));
             if (list.includes(offset)) list.splice(list.indexOf(offset), 1);
           }
-        } else if (action === "removal" && dice.chance(0.3)) {
-          const removed = list.splice(0, list.filter((offset) => offset < some).length).length;
-          expect(cursors.removeWaiting(key, some)).toEqual({ removed, hasMore: false });
+        } else if (action === "removal" && random.next() < 0.3) {
+          const removed: number[] = [];
+          expect(cursors.removeWaiting(key, some, removed)).toBe(true);
+          expect(removed).toEqual(list.splice(0, list.filter((offset) => offset < some).length));
         } else if (action === "back") {
-          for (const offset of list.splice(-dice.between(1, 8)).reverse())
+          for (const offset of list.splice(-between(1, 8)).reverse())
             expect(cursors.stepBack(cursors.get(key))).toBe(offset);
         } else if (action === "batch" && list.length > 0) {
-          const batch = list.splice(0, dice.between(1, 20));
+          const batch = list.splice(0, between(1, 20));
           for (const offset of batch) {
             expect(cursors.peek(cursors.get(key))).toBe(offset);
             cursors.shift(cursors.get(key));
           }
-          const returned = batch.slice(dice.between(0, 10));
+          const returned = batch.slice(between(0, 10));
           cursors.unshift(key, returned);
           list.unshift(...returned);
         }
       });
       const all = [...lists.values()].flat();
-      expect(listAll(group, key, 40)).toEqual(list);
+      expect(listAll(group, key, false)).toEqual(list);
+      expect(listAll(group, key, true)).toEqual(list.toReversed());
       expect([group.counts.events, readFirstWaiting(group)]).toEqual([
         all.length,
         Math.min(...all),
@@ -140,7 +138,8 @@ describe("the cursors of keys", () => {
         Math.max(...[...lists.values()].map(({ length }) => length)),
       );
     }
-    for (const key of lists.keys()) group.write((cursors) => cursors.removeWaiting(key));
+    for (const key of lists.keys())
+      group.write((cursors) => cursors.removeWaiting(key, next + 1, []));
     expect([group.count(), group.counts.keys]).toEqual([0, 0]);
   });
 
@@ -169,25 +168,23 @@ describe("the cursors of keys", () => {
     }
   });
 
-  it("are removed by whole pages, over several writes", () => {
-    lowerLimits(logLimits, { scannedEvents: 10 });
+  it("are removed over several writes", () => {
+    lowerLimits(logLimits, { scannedEvents: 600 });
     const group = new Group();
     group.push(
       ann,
       range(0, 1_000).map((at) => 2 * at),
     );
-    const remove = () => group.write((cursors) => cursors.removeWaiting(ann));
-    expect([remove(), remove()]).toEqual([
-      { removed: 640, hasMore: true },
-      { removed: 360, hasMore: false },
-    ]);
+    const removed: number[] = [];
+    const remove = () => group.write((cursors) => cursors.removeWaiting(ann, 2_000, removed));
+    expect([remove(), remove(), removed.length]).toEqual([false, true, 1_000]);
     expect(group.count()).toBe(0);
   });
 
   it("name the longest of more cursors than a search examines", () => {
     lowerLimits(logLimits, { examinedCursors: 20 });
     const group = new Group();
-    const keyOf = (length: number): Key => encodeKey(`${length}`.padStart(3, "0"));
+    const keyOf = (length: number): Key => encodeKey(`${(length * 37) % 100}`);
     for (const length of range(1, 100)) group.push(keyOf(length), range(0, length));
     expect(readLargestCursors(group, 10)).toEqual(
       range(0, 10).map((at) => ({ key: keyOf(99 - at), count: 99 - at })),
