@@ -33,6 +33,7 @@ export function besideFailingKeys(
       };
     }
     const { seconds, failures } = await client.call("deliver", count, timeoutMs);
-    return { healthyPerSecond: count / seconds, failuresPerSecond: failures / seconds, ...stored };
+    const others = keys > 0 && { failuresPerSecond: failures / seconds, ...stored };
+    return { healthyPerSecond: count / seconds, ...others };
   };
 }
