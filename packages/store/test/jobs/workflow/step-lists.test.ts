@@ -382,8 +382,8 @@ describe("a decline beside a running step", () => {
     withJob(async (job) => {
       const reason = await job.run("first charge", async (run, step) => {
         await step("first");
-        run.step("charge", () => job.cluster.sleep(100));
-        run.step("send", () => {});
+        void run.step("charge", () => job.cluster.sleep(100));
+        void run.step("send", () => {});
         end();
       });
       expect(reason).toContain('"send"');
