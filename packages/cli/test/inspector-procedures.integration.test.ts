@@ -91,7 +91,12 @@ test("the row of a sleeping job says what it waits for", async () => {
   );
   await queue.add(1);
   const rows = async () =>
-    (await procedures["queue.jobs"].run({ queue: "asking", filter: { state: "sleeping" }, start: "" }, context)).jobs;
+    (
+      await procedures["queue.jobs"].run(
+        { queue: "asking", filter: { state: "sleeping" }, start: "" },
+        context,
+      )
+    ).jobs;
   await expect
     .poll(rows, { timeout: 20_000 })
     .toMatchObject([{ waiting: { waits: [{ signals: ["approval"] }] } }]);

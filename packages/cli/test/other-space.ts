@@ -3,7 +3,7 @@
 import * as mosaik from "mosaik";
 
 /** The space of everything that the functions of this file define. */
-export const space = "shop";
+const space = "shop";
 
 /**
  * The options of a sole data node that gives {@link space} a group of its own. Without `space`, its default space would

@@ -27,7 +27,6 @@ import type {
 } from "./event-api.ts";
 import { type EventFormat, eventOptions, oneAppend } from "./event-format.ts";
 import { EventReader, type ReadListener } from "./event-reader.ts";
-import { groupRef } from "./group-names.ts";
 import { bytesOfEvent } from "./operations/blocks.ts";
 import {
   type AppendResult,

@@ -40,7 +40,7 @@ export interface PagedOffsets {
 }
 
 /** Each run is twice its distance from the run before it. An odd number says that the length of the run follows. */
-export const offsetRunsLayout: Layout<OffsetRun[]> = {
+const offsetRunsLayout: Layout<OffsetRun[]> = {
   write(writer, runs) {
     writer.varint(runs.length);
     let end = 0;
