@@ -163,3 +163,24 @@ test("a turn holds up nobody before its first read", () =>
     });
     expect(attempts).toBe(4);
   }));
+
+test("slow transactions that only read the key on which they have lost take their turns together", () =>
+  withClients(async (node, other, cluster) => {
+    const rates = await other.open(Counters);
+    const readers = Array.from({ length: 20 }, (_, at) =>
+      node.transaction(
+        async (tx) => {
+          const rate = (await tx.open(Counters).get("rate")) ?? 0;
+          await cluster.sleep(600);
+          await tx.open(Counters).set(`price ${at}`, rate);
+        },
+        { timeoutMs: 10_000 },
+      ),
+    );
+    const outcomes = Promise.allSettled(readers);
+    for (let changes = 0; changes < 15; changes++) {
+      await cluster.sleep(200);
+      await rates.increment("rate");
+    }
+    expect((await outcomes).filter(({ status }) => status === "rejected").length).toBe(0);
+  }));

@@ -65,7 +65,10 @@ export class Conflicts {
       wanted: fitsReservation ? keysToReserve(attempt, this.#lostCommits) : [],
       ranMs,
       isSlow,
-      turn: isSlow && this.count >= turnLimits.losses ? { keys: this.#lostKeys, ranMs } : undefined,
+      turn:
+        isSlow && this.count >= turnLimits.losses
+          ? { keys: this.#lostKeys, written: attempt.writtenKeys(), ranMs }
+          : undefined,
       home: first === undefined ? this.#client.inSpace() : this.#client.at(first),
       pauseMs: backoffMs(backoff, this.count, random),
       mayOvertake: this.#lostCommits > 0,

@@ -15,6 +15,8 @@ import type { Attempt } from "./attempt.ts";
 export interface TurnRequest {
   /** The keys on which it has lost. */
   readonly keys: readonly CollectionKeys[];
+  /** The keys that its last attempt has written. */
+  readonly written: readonly CollectionKeys[];
   /** How long its last callback has taken. */
   readonly ranMs: number;
 }
@@ -69,6 +71,7 @@ export class Turn {
   waitedMs = 0;
   readonly #turns: Turns;
   readonly #request: TurnRequest;
+  readonly #onlyReads: boolean;
   readonly #released = Promise.withResolvers<void>();
   readonly #over = Promise.withResolvers<void>();
   #held: { readonly sinceMs: number; readonly limit: Timer } | undefined;
@@ -79,6 +82,7 @@ export class Turn {
     this.order = order;
     this.#request = request;
     for (const { name, spans } of request.keys) for (const span of spans) this.keys.add(name, span);
+    this.#onlyReads = !this.keys.overlaps(request.written);
   }
 
   /**
@@ -127,8 +131,15 @@ export class Turn {
 
   #turnAhead(): Turn | undefined {
     return [...this.#turns.active].findLast(
-      ({ state, order, keys }) =>
-        (state !== "waiting" || order < this.order) && keys.overlaps(this.#request.keys),
+      (other) =>
+        (other.state !== "waiting" || other.order < this.order) &&
+        !this.#mayShareWith(other) &&
+        other.keys.overlaps(this.#request.keys),
     );
+  }
+
+  /** Readers do not defeat each other. But none joins once a fast writer waits, or that would wait for one after another. */
+  #mayShareWith(other: Turn): boolean {
+    return this.#onlyReads && other.#onlyReads && !other.#hasDelayedFastOne;
   }
 }
