@@ -184,3 +184,15 @@ test("slow transactions that only read the key on which they have lost take thei
     }
     expect((await outcomes).filter(({ status }) => status === "rejected").length).toBe(0);
   }));
+
+test("slow transactions do not take turns one by one to find that the stock is sold out", () =>
+  withClients(async (node, _other, cluster) => {
+    const buy = async (tx: Transaction): Promise<boolean> => {
+      const sold = (await tx.open(Counters).get("sold")) ?? 0;
+      await cluster.sleep(600);
+      if (sold < 6) await tx.open(Counters).set("sold", sold + 1);
+      return sold < 6;
+    };
+    const buyers = Array.from({ length: 20 }, () => node.transaction(buy, { timeoutMs: 10_000 }));
+    expect((await Promise.all(buyers)).filter(Boolean)).toHaveLength(6);
+  }));

@@ -184,6 +184,7 @@ export class Contender implements Disposable {
 
   [Symbol.dispose](): void {
     this.leave();
+    this.#scheduled?.turn?.noteLastAttempt(this.#scheduled.attempt);
     this.#endAttempt(false);
     this.#lines.turns.losers.delete(this.#order);
   }

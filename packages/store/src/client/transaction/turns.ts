@@ -71,11 +71,12 @@ export class Turn {
   waitedMs = 0;
   readonly #turns: Turns;
   readonly #request: TurnRequest;
-  readonly #onlyReads: boolean;
   readonly #released = Promise.withResolvers<void>();
   readonly #over = Promise.withResolvers<void>();
   #held: { readonly sinceMs: number; readonly limit: Timer } | undefined;
   #hasDelayedFastOne = false;
+  /** Whether the attempt is expected to leave the keys unchanged. If it writes them after all, the oldest turn goes first. */
+  #onlyReads: boolean;
 
   constructor(turns: Turns, order: number, request: TurnRequest) {
     this.#turns = turns;
@@ -111,6 +112,18 @@ export class Turn {
     // Slow transactions get turns of their own. A rest for them would only make all of them wait longer.
     this.#hasDelayedFastOne ||= ranMs < this.#request.ranMs / 2;
     return this.#released.promise;
+  }
+
+  /**
+   * Notes the last attempt of the transaction. If that has not written the keys as expected, as when a stock is sold out,
+   * the turns that wait will probably not write them either, and need not find that out one by one.
+   */
+  noteLastAttempt(attempt: Attempt): void {
+    if (this.state !== "held" || this.#onlyReads) return;
+    if (attempt.isCommitted && this.keys.overlaps(attempt.writtenKeys())) return;
+    for (const other of this.#turns.active)
+      if (other.state === "waiting" && other.keys.overlaps(this.#request.keys))
+        other.#onlyReads = true;
   }
 
   /** Lets the others go on. It may be called more than once. */
