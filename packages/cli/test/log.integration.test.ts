@@ -138,6 +138,9 @@ test("the keys that hold up a group are named, and the events of one are listed 
     ["queues", "remove", ...ofAnn, "--dry-run"],
     ["queues", "remove", ...ofAnn, "--dry-run", "--json"],
     ["queues", "remove", "hooks#send", "1", "999", "--dry-run"],
+    ["queues", "remove", "hooks#send", "1", "203", "--dry-run"],
+    ["queues", "remove", "hooks#send", "1", "203", ...acting],
+    ["queues", "cancel", "hooks#send", "1", "203", ...acting],
     ["queues", "remove", ...ofAnn, ...acting],
     ["queues", "jobs", ...ofAnn],
   );

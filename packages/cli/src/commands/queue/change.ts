@@ -8,7 +8,7 @@ import { CliError } from "../../errors.ts";
 import { withNode } from "../../network/join.ts";
 import { confirm } from "../../output/confirm.ts";
 import { notice, Printer } from "../../output/printer.ts";
-import { reachQueue } from "./show.ts";
+import { reachQueue, refuseEventsAhead } from "./show.ts";
 
 /** The most discarded steps that a restart prints. */
 const discardedMax = 256;
@@ -37,6 +37,7 @@ export function changeJobs(change: keyof typeof jobChanges) {
     checkSelection(change, ids, key);
     return withNode(environment, options, async (session) => {
       const queue = await reachQueue(environment, options, session, name, "act");
+      if (change === "cancel") await refuseEventsAhead(session, queue, ids);
       // A shell variable that is not set leaves no id, so a command without ids may be an accident.
       if (ids.length === 0) {
         const selected = describeSelection(change, ids, key);

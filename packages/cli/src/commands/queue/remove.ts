@@ -8,7 +8,7 @@ import { withNode } from "../../network/join.ts";
 import { confirm } from "../../output/confirm.ts";
 import { Printer } from "../../output/printer.ts";
 import { checkSelection, countOfJobs, noSuchJobs } from "./change.ts";
-import { hidesWaitingEvents, reachQueue } from "./show.ts";
+import { hidesWaitingEvents, reachQueue, refuseEventsAhead } from "./show.ts";
 
 /** The most jobs that are counted for a confirmation, so that the question comes soon. */
 const countedMax = 10_000;
@@ -41,6 +41,7 @@ export async function removeJobs(
         hint: `upgrade all its data nodes, or remove events by their offsets: mosaik queues remove ${quoteArguments(name)} OFFSET`,
       });
     }
+    await refuseEventsAhead(session, queue, ids);
     let count: number;
     if (dryRun) {
       const states = await countStates(

@@ -1,4 +1,5 @@
 import { isMosaikError } from "@mosaik/primitives";
+import type { ConsumerGroupStatus } from "@mosaik/store/event-log";
 import {
   type NamedQueue,
   openByName,
@@ -49,14 +50,37 @@ export async function reachQueue(
 
 /** Whether a name is that of a consumer group whose space is below level 3, and so cannot list the events that wait in the log. */
 export async function hidesWaitingEvents(
-  { node, deadline: signal }: NodeSession<ClientNode>,
+  session: NodeSession<ClientNode>,
   name: string,
 ): Promise<boolean> {
-  if (parseGroupName(name) === undefined) return false;
-  const opened = await openByName(node.data, name, { signal });
-  const status =
-    opened.kind === "consumer-group" ? await opened.group.status({ signal }) : undefined;
+  const status = await statusOfGroup(session, name);
   return status !== undefined && status.waitingKeys === undefined;
+}
+
+/** @throws `REJECTED` if an id names an event that a consumer group has not come to, which a change by ids would leave. */
+export async function refuseEventsAhead(
+  session: NodeSession<ClientNode>,
+  queue: NamedQueue,
+  ids: readonly string[],
+): Promise<void> {
+  const status = ids.length === 0 ? undefined : await statusOfGroup(session, queue.name);
+  if (status === undefined) return;
+  for (const id of ids.filter((id) => Number(id) >= status.nextOffset)) {
+    if ((await queue.get(id, { signal: session.deadline }))?.state !== "waiting") continue;
+    const message = `'${queue.name}' has not come to the event ${id}, so nothing was changed`;
+    throw new CliError("REJECTED", message, {
+      hint: "select all events of its key with --key, or skip events with mosaik event-logs seek",
+    });
+  }
+}
+
+async function statusOfGroup(
+  { node, deadline: signal }: NodeSession<ClientNode>,
+  name: string,
+): Promise<ConsumerGroupStatus | undefined> {
+  if (parseGroupName(name) === undefined) return undefined;
+  const opened = await openByName(node.data, name, { signal });
+  return opened.kind === "consumer-group" ? await opened.group.status({ signal }) : undefined;
 }
 
 /** A copy of a job, an attempt or a step whose `error` has its stacks, which an operator needs. */

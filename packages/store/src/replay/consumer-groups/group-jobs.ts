@@ -105,6 +105,6 @@ function wholeKeyIn(
   if (state === undefined) return source.key;
   if (state !== "waiting" && state !== "running") return undefined;
   throw new RangeError(
-    `${owner} cannot select only the ${state} events of a key in a consumer group; leave out the state, or pass their ids`,
+    `${owner} cannot select only the ${state} events of a key in a consumer group; leave out the state, or pass the ids of those that the group has come to`,
   );
 }
