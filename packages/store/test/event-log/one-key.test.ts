@@ -84,6 +84,15 @@ it("the status names the ten keys with the most waiting events, and the report n
     expect(JSON.stringify(report)).not.toContain("dead-");
   }));
 
+it("the status names a key that was cut in the middle of a character", () =>
+  withLog({}, async (log, cluster) => {
+    const key = "dead-😀".slice(0, -1);
+    work(log);
+    await append(log, range(0, 3), () => key);
+    await cluster.sleep(1_000);
+    expect((await log.status()).groups[0]?.waitingKeys).toEqual([{ key, waiting: 2 }]);
+  }));
+
 describe("the listing of a key", () => {
   it("has its job, its waiting events and those ahead of the group, in both directions", () =>
     withLog({}, async (log, cluster, node) => {

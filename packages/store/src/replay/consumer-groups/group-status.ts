@@ -1,5 +1,6 @@
 import { isMosaikError } from "@mosaik/primitives";
 import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
+import { decodeKey } from "../../engine/encoding/key-format.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
 import type { ConsumerGroupStatus } from "../event-log/event-api.ts";
 import { groupRef } from "../event-log/group-names.ts";
@@ -17,7 +18,12 @@ export async function readGroupStatus(
   const group = groupRef(log, name);
   try {
     const overview = await client.run(call(group, getOverview, null), options);
-    return overview && { ...overview.status, waitingKeys: overview.waitingKeys };
+    if (overview === undefined) return undefined;
+    const waitingKeys = overview.cursors.map(({ key, count }) => ({
+      key: String(decodeKey(key)),
+      waiting: count,
+    }));
+    return { ...overview.status, waitingKeys };
   } catch (error) {
     // A space below level 3 names no keys.
     if (!isMosaikError(error, "UNSUPPORTED")) throw error;

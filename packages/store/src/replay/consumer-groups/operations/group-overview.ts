@@ -1,8 +1,8 @@
 import { layout } from "@mosaik/primitives/internal";
-import { decodeKey } from "../../../engine/encoding/key-format.ts";
-import { defineRead, noInput, type ReadOperation } from "../../../engine/operation.ts";
+import { defineRead, keyLayout, noInput, type ReadOperation } from "../../../engine/operation.ts";
+import type { Key } from "../../../engine/table.ts";
 import { counterLayout } from "../../../items/fields.ts";
-import type { ConsumerGroupStatus, WaitingKey } from "../../event-log/event-api.ts";
+import type { ConsumerGroupStatus } from "../../event-log/event-api.ts";
 import { logLimits } from "../../event-log/operations/limits.ts";
 import { statusLayout, statusOfGroup } from "./group-operations.ts";
 import { readLargestCursors } from "./key-cursors.ts";
@@ -10,7 +10,8 @@ import { keyRemovalLevel } from "./removed-keys.ts";
 
 interface GroupOverview {
   readonly status: ConsumerGroupStatus;
-  readonly waitingKeys: readonly WaitingKey[];
+  /** The keys are encoded, because a key may have half of a surrogate pair, which a text on the wire cannot. */
+  readonly cursors: readonly { readonly key: Key; readonly count: number }[];
 }
 
 /**
@@ -25,17 +26,13 @@ export const getOverview: ReadOperation<null, GroupOverview | undefined> = defin
   output: layout.optional(
     layout.struct({
       status: statusLayout,
-      waitingKeys: layout.list(layout.struct({ key: layout.text(), waiting: counterLayout })),
+      cursors: layout.list(layout.struct({ key: keyLayout, count: counterLayout })),
     }),
   ),
   run: (table, _input, context, group) => {
     const status = statusOfGroup(group, context);
     if (status === undefined) return undefined;
     const cursors = status.pending === 0 ? [] : readLargestCursors(table, logLimits.namedKeys);
-    const waitingKeys = cursors.map(({ key, count }) => ({
-      key: String(decodeKey(key)),
-      waiting: count,
-    }));
-    return { status, waitingKeys };
+    return { status, cursors };
   },
 });
