@@ -10,6 +10,8 @@ const kinds: Readonly<Record<string, CallKind>> = {
   receive: "item",
   lead: "item",
   "node.schedule": "item",
+  // This loop is sure to end, but may wait longer for a missing space than time advances for an item.
+  "node.schedule.list().next": "call",
   "node.lock": "lock",
 };
 /** The steps and waits of a job. Their promises notice when they are awaited, and may be rejected before that. */

@@ -45,6 +45,16 @@ describe("while a space has no data node", () => {
       );
   });
 
+  test("a loop over the schedules advances time by itself until it fails", async () => {
+    const { cluster, node, events } = await filledSpaces();
+    cluster.crash(events);
+    await cluster.advance(60_000);
+    const loop = async (): Promise<void> => {
+      for await (const schedule of node.schedule.list()) expect.unreachable(schedule.name);
+    };
+    await expect(loop()).rejects.toMatchObject(eventsAreMissing);
+  });
+
   test("the names of another space are dropped at once, also without the default space", async () => {
     const { cluster, node, home } = await filledSpaces();
     cluster.crash(home);
