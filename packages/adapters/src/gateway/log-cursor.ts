@@ -61,7 +61,7 @@ export class LogCursor {
     const [place, version] = start.split("-");
     if (version !== undefined)
       return { offset: Number(place), version: Math.min(Number(version), Number.MAX_SAFE_INTEGER) };
-    const { firstOffset, nextOffset } = await this.#log.status({ signal: this.#signal });
+    const { firstOffset, nextOffset } = await this.#log["~offsets"]({ signal: this.#signal });
     let offset = Number(place);
     if (place === "first") offset = firstOffset;
     if (place === "latest") offset = nextOffset;

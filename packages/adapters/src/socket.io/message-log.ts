@@ -214,7 +214,7 @@ export class MessageLog {
     let hasBegun = false;
     await this.#retry(async () => {
       const log = await node.open(this.#definition, { signal });
-      const { firstOffset, nextOffset } = await log.status({ signal });
+      const { firstOffset, nextOffset } = await log["~offsets"]({ signal });
       // Older messages are only kept. Clients may have connected since, while the data nodes were out of reach.
       const liveFromMs = client.at(this.#definition).time().now - (clock.monotonic() - createdMs);
       // After a failure, reading the past again could deliver a message twice, or fail again.

@@ -57,8 +57,8 @@ export async function printLogEvents(
     await connectToData(environment, options, session, "read");
     const log = await openLog(session, name);
     const { follow = false } = options;
-    const status = await log.status({ signal: session.deadline });
-    const start = startOf(name, options, status);
+    const offsets = await log["~offsets"]({ signal: session.deadline });
+    const start = startOf(name, options, offsets);
     if (follow && printer.format === "table")
       notice(
         environment,
@@ -73,7 +73,7 @@ export async function printLogEvents(
       );
     for await (const event of log.read({ start, follow, onGap, signal: session.signal })) {
       // The last events were counted from this end, and a busy log has grown since.
-      if (options.last !== undefined && !follow && event.offset >= status.nextOffset) break;
+      if (options.last !== undefined && !follow && event.offset >= offsets.nextOffset) break;
       // The log treats a time in the future as "latest".
       if (options.since !== undefined && event.at < options.since) continue;
       if (event.missingBefore > 0) {

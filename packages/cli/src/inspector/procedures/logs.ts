@@ -64,7 +64,7 @@ export const logProcedures = {
     v.object({ log, last: v.optional(offset) }),
     async ({ log, last = Number.POSITIVE_INFINITY }, { node, signal }) => {
       const handle = await openLogByName(node.data, log, { signal });
-      const { firstOffset, nextOffset } = await handle.status({ signal });
+      const { firstOffset, nextOffset } = await handle["~offsets"]({ signal });
       const oldest = firstOffset + eventsPerPage - 1;
       const end = Math.min((last < firstOffset ? oldest : last) + 1, nextOffset);
       const from = Math.max(firstOffset, end - eventsPerPage);

@@ -32,7 +32,7 @@ import type { DeadLetter, SeekResult } from "./group-api.ts";
 import { readGroupStatus } from "./group-status.ts";
 import { missingBeforeIn } from "./operations/event-settings.ts";
 import { jobIdOf } from "./operations/feed.ts";
-import { deleteGroup, moveGroup } from "./operations/group-operations.ts";
+import { deleteGroup, getProgress, moveGroup } from "./operations/group-operations.ts";
 
 /** Returns the queue of a group. @throws `TypeError` or `RangeError` if a text cannot be the name of a group. */
 export function groupOf(log: CollectionRef, name: string): CollectionRef {
@@ -88,7 +88,8 @@ export class ConsumerGroup<Value> {
     checkOptions("deadLetters()", options, waitOptions);
     // Stop after the dead letters that exist now. A loop that retries each one would otherwise never end if they fail
     // again.
-    let left = (await this.status(options))?.deadLetters ?? 0;
+    const progress = await this.#client.run(call(this.#queue, getProgress, null), options);
+    let left = progress?.deadLetters ?? 0;
     const source = { kind: "state", state: "failed" } as const;
     const reading = { signal: options?.signal, pageReader: {} };
     for (let start: ListingPlace | undefined; left > 0; ) {

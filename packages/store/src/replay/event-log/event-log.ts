@@ -238,6 +238,14 @@ export class EventLog<Value, Input = Value> {
     return configure(this.#client, this.#log, settings, options);
   }
 
+  /** @internal For gateways and tools. It reads no consumer group, and so costs much less than `status()`. */
+  async "~offsets"(
+    options: WaitOptions,
+  ): Promise<Pick<EventLogStatus, "firstOffset" | "nextOffset">> {
+    const { head } = await this.#client.run(call(this.#log, getLog, null), options);
+    return { firstOffset: head.first, nextOffset: head.next };
+  }
+
   /** @internal For `node.streams.record`. */
   "~record"(recording: Recording<Input>): Recorder {
     return new StreamRecorder(this.#client, this.#log, this.#format, recording);
