@@ -391,7 +391,7 @@ test("while a space is down, the others are listed and used, and no backup leave
   const { exitCode, out, err } = await mosaik("queues ls");
   expect(placesIn(JSON.parse(out).queues)).toEqual(["emails in jobs", "reports in jobs"]);
   expect([exitCode, err]).toEqual([
-    5,
+    exitCodes.unreachable,
     expect.stringContaining("the space 'default' does not answer"),
   ]);
   expect((await json("queues jobs reports --state waiting")).jobs).toHaveLength(2);
@@ -421,6 +421,5 @@ test("a name that may be in a stopped space is not called unknown", async () => 
   const lines = ["event-logs show clicks", "collections drop clicks --yes", "collections ls"];
   const results = await Promise.all(lines.map((line) => mosaik(line)));
   for (const { err } of results) expect(err).toContain("mosaik data retire events --force");
-  const { unreachable, noQuorum } = exitCodes;
-  expect(results.map(({ exitCode }) => exitCode)).toEqual([unreachable, unreachable, noQuorum]);
+  for (const { exitCode } of results) expect(exitCode).toBe(exitCodes.unreachable);
 });

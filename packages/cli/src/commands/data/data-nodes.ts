@@ -164,13 +164,15 @@ export function describeSilent({ name, problem }: Omit<InspectedSpace, "dataNode
   return `the space '${name}' does not answer: ${problem}`;
 }
 
-/** What to do about spaces that do not answer. */
-export function hintForSilent(spaces: readonly InspectedSpace[]): string {
-  const gone = spaces.find(
-    ({ name, dataNodes }) => dataNodes.length === 0 && name !== defaultSpace,
-  );
-  if (gone === undefined) return "mosaik data status";
-  return `see mosaik data status; to give up a space with all its data, run mosaik data retire ${quoteArguments(gone.name)} --force`;
+/** The error about spaces that do not answer: `UNAVAILABLE` if one of them has no data node, and otherwise `NO_QUORUM`. */
+export function silentSpacesError(spaces: readonly InspectedSpace[], message: string): CliError {
+  const gone = spaces.filter(({ dataNodes }) => dataNodes.length === 0);
+  const named = gone.find(({ name }) => name !== defaultSpace);
+  const hint =
+    named === undefined
+      ? "mosaik data status"
+      : `start the data nodes that mosaik data status names; to give up a space with all its data, run mosaik data retire ${quoteArguments(named.name)} --force`;
+  return new CliError(gone.length > 0 ? "UNAVAILABLE" : "NO_QUORUM", message, { hint });
 }
 
 /**
@@ -182,9 +184,7 @@ export function hintForSilent(spaces: readonly InspectedSpace[]): string {
 export function checkAllAnswered(spaces: readonly InspectedSpace[], finding: string): void {
   const silent = spaces.filter(({ problem }) => problem !== undefined);
   if (silent.length === 0) return;
-  const message = `${finding}, but ${silent.map(describeSilent).join("; ")}`;
-  const code = silent.some(({ dataNodes }) => dataNodes.length === 0) ? "UNAVAILABLE" : "NO_QUORUM";
-  throw new CliError(code, message, { hint: hintForSilent(silent) });
+  throw silentSpacesError(silent, `${finding}, but ${silent.map(describeSilent).join("; ")}`);
 }
 
 /**

@@ -1,7 +1,6 @@
 import { isMosaikError } from "@mosaik/primitives";
 import type { ListFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
-import { CliError } from "../../errors.ts";
 import type { ClientNode, NodeSession } from "../../network/join.ts";
 import { showListing } from "../../network/listing.ts";
 import { type Column, type Facts, notice } from "../../output/printer.ts";
@@ -9,9 +8,9 @@ import {
   chooseSpaces,
   connectToSpaces,
   describeSilent,
-  hintForSilent,
   type Intent,
   type SpacesFlag,
+  silentSpacesError,
   spaceColumn,
 } from "./data-nodes.ts";
 
@@ -33,7 +32,7 @@ const rowsPerTable = 1_000;
 /**
  * Prints the rows of all spaces, one space after another. If there are several, each row names its space.
  *
- * @throws `NO_QUORUM` after it has printed the other spaces, if one does not answer.
+ * @throws `UNAVAILABLE` or `NO_QUORUM` after it has printed the other spaces, if one does not answer.
  */
 export async function listData<Row extends Facts>(
   environment: Environment,
@@ -73,6 +72,6 @@ export async function listData<Row extends Facts>(
     if (silent.length === 0) return;
     const message = `the list is incomplete, because ${silent.join("; ")}`;
     if (options.watch !== undefined) return notice(environment, options, message);
-    throw new CliError("NO_QUORUM", message, { hint: hintForSilent(spaces) });
+    throw silentSpacesError(spaces, message);
   });
 }
