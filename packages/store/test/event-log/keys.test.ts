@@ -334,6 +334,25 @@ describe("a blocked key that the retention overtakes", () => {
     });
   });
 
+  it("gets no gap for the events that a move back finds still in the log", () => {
+    // The retention then needs a write for each waiting event, and removes nothing before the last.
+    lowerLimits(logLimits, { savedBytes: 0, scannedEvents: 1 });
+    return withLog({}, async (log, cluster) => {
+      const seen: (number | EventGap)[] = [];
+      const fix = failAtFirst(log, seen);
+      const group = log.consumerGroup("g");
+      await append(log, range(0, 100), oneKey);
+      while ((await group.status())?.nextOffset !== 100) await cluster.sleep(50);
+      await log.configure({ retain });
+      while (((await group.status())?.missed ?? 0) < 10) await cluster.sleep(5);
+      await log.configure({ retain: { forMs: Number.POSITIVE_INFINITY } });
+      await group.seek({ offset: 5 });
+      fix();
+      await untilDone(log, cluster);
+      expect(seen).toEqual([0, { from: 1, to: 5, key: "k" }, ...range(5, 100)]);
+    });
+  });
+
   it("gets a dead letter for that gap if it has no onGap", { tags: "slow" }, () => {
     lowerLimits(logLimits, { savedBytes: 0 });
     return withLog({ retain }, async (log, cluster) => {

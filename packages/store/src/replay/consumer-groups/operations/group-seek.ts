@@ -11,6 +11,8 @@
  *    retention can be set at any time. A marker is deleted once the group has passed its event.
  * 5. The events that wait in the cursors of keys are treated like unfinished jobs.
  * 6. From level 3 on, a group counts its seeks, so that a tool can tell whether somebody else has moved it.
+ * 7. From level 3 on, an unfinished gap that stays is cut off where the group takes events from the log again. A gap can
+ *    reach that far because the retention may need several writes to make its gaps, and removes the events only then.
  *
  * @module
  */
@@ -30,7 +32,7 @@ import {
 import { counterLayout } from "../../../items/fields.ts";
 import type { Start } from "../../../items/log-start.ts";
 import { queueLimits } from "../../../jobs/queue/operations/limits.ts";
-import { hasEnded } from "../../../jobs/queue/operations/records/job-record.ts";
+import { hasEnded, type JobRecord } from "../../../jobs/queue/operations/records/job-record.ts";
 import { queueKeys } from "../../../jobs/queue/operations/records/queue-keys.ts";
 import { change } from "../../../jobs/queue/operations/transitions/change.ts";
 import type { QueueWrite } from "../../../jobs/queue/operations/transitions/queue-write.ts";
@@ -43,6 +45,9 @@ import { endOf, type KeyCursors } from "./key-cursors.ts";
 
 /** The level from which a group counts its seeks. */
 export const countedSeeksLevel = 3;
+
+/** The level from which a seek cuts off gaps. */
+const cutGapsLevel = 3;
 
 /** How many seeks a group has counted. */
 export function readSeeks(table: ReadonlyTable): number {
@@ -110,10 +115,18 @@ export function continueSeek(queue: QueueWrite): void {
     if (job === undefined) continue;
     const offset = Number(decodeKey(id));
     if (offset >= fromOffset || (skips && !hasEnded(job.state))) queue.remove(id, job);
+    else if (queue.context.level >= cutGapsLevel) cutGap(queue, id, job, fromOffset);
     if (offset >= fromOffset)
       queue.table.put(queueKeys.rewindMarker + counterKey(offset), rewindMarkers.job);
   }
   feed.seek = null;
+}
+
+/** If a job is an unfinished gap that reaches beyond an offset, lets it end there. */
+function cutGap(queue: QueueWrite, id: Key, job: JobRecord, gapEnd: number): void {
+  const event = job.settings?.event;
+  if (event?.gapEnd === undefined || event.gapEnd <= gapEnd || hasEnded(job.state)) return;
+  queue.change(id, { ...job, settings: { ...job.settings, event: { ...event, gapEnd } } });
 }
 
 /**
