@@ -172,7 +172,7 @@ test.each([
   await log.appendMany([{ value: 1 }, { value: 2 }]);
   const status = await log.status();
   await log.append(3);
-  vi.spyOn(prototypeOf(log), "status").mockResolvedValueOnce(status);
+  vi.spyOn(prototypeOf(log), "~offsets").mockResolvedValueOnce(status);
   expect(await readLog(`${log.name} ${flags}`, { until: /3/ })).toMatchObject({ out, exitCode });
 });
 
