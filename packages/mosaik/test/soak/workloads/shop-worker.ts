@@ -41,15 +41,23 @@ export async function fulfil(player: Player, release: Release): Promise<void> {
   const host: Host = { plan, process, release, limiter: new Limiter(), lockWaits: 0, trace() {} };
   const books = new Map<number, Books>();
   const orders = definitionsOf(release).Orders.createHandle(node.data.client);
-  orders.work(
-    (value, run) => {
-      const number = numberOf(value);
-      const own = books.get(number) ?? new ReportedBooks(number, player);
-      books.set(number, own);
-      return new Fulfilment(host, orderOf(number), own, run).handle();
-    },
-    { concurrency: 4, leaseMs: 5_000, steps: stepsOf(release) },
-  );
+  const work = (options: { readonly steps?: readonly string[] }) =>
+    orders.work<string>(
+      (value, run) => {
+        const number = numberOf(value);
+        const own = books.get(number) ?? new ReportedBooks(number, player);
+        books.set(number, own);
+        return new Fulfilment(host, orderOf(number), own, run).handle();
+      },
+      { concurrency: 4, leaseMs: 5_000, ...options },
+    );
+  // COMPAT(9b0124bb5): it refuses the option `steps`.
+  try {
+    work({ steps: stepsOf(release) });
+  } catch (error) {
+    if (!(error instanceof TypeError)) throw error;
+    work({});
+  }
 }
 
 /** Books whose entries also reach the checker. */
