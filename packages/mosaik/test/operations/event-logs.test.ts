@@ -165,7 +165,7 @@ test("a group whose postponed keys hold up all others is reported", async () => 
     {
       title: title("is held up by waiting events"),
       evidence: expect.stringContaining("the limit of 2 keys with waiting events"),
-      remedy: expect.stringContaining("queues remove --key"),
+      remedy: expect.stringContaining("queues remove NAME --key KEY"),
     },
   ]);
   await orders.consumerGroup("billing").discard([0, 1]);

@@ -171,7 +171,7 @@ export function silentSpacesError(spaces: readonly InspectedSpace[], message: st
   const hint =
     named === undefined
       ? "mosaik data status"
-      : `start the data nodes that mosaik data status names; to give up a space with all its data, run mosaik data retire ${quoteArguments(named.name)} --force`;
+      : `start the missing data nodes, and see mosaik data status; to give up a space with all its data, run mosaik data retire ${quoteArguments(named.name)} --force`;
   return new CliError(gone.length > 0 ? "UNAVAILABLE" : "NO_QUORUM", message, { hint });
 }
 

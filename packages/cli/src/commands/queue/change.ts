@@ -1,5 +1,5 @@
 import { isMosaikError } from "@mosaik/primitives";
-import { quoteArguments } from "@mosaik/primitives/internal";
+import { quoteArguments, quoteForShell } from "@mosaik/primitives/internal";
 import { type NamedQueue, parseTypedValue, signalsOf, undoPrefix } from "@mosaik/store/internal";
 import { readArgument } from "../../config/input.ts";
 import type { ActFlags } from "../../config/options.ts";
@@ -82,7 +82,7 @@ export function noSuchJobs(
 ): CliError {
   const which = `${ids.length === 1 ? "the id" : "the ids"} ${listOf(ids)}`;
   return new CliError("NOT_FOUND", `'${name}' has no ${jobs} with ${which}`, {
-    hint: `mosaik queues jobs --state ${state} ${quoteArguments(name)}`,
+    hint: `mosaik queues jobs --state ${quoteForShell(state)} ${quoteArguments(name)}`,
   });
 }
 

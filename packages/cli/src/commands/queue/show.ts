@@ -69,7 +69,7 @@ export async function refuseEventsAhead(
     if ((await queue.get(id, { signal: session.deadline }))?.state !== "waiting") continue;
     const message = `'${queue.name}' has not come to the event ${id}, so nothing was changed`;
     throw new CliError("REJECTED", message, {
-      hint: "select all events of its key with --key, or skip events with mosaik event-logs seek",
+      hint: "select all events of its key with --key; to skip events, see mosaik event-logs seek --help",
     });
   }
 }

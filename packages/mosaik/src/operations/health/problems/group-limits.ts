@@ -18,7 +18,7 @@ export function describeGroupLimit(
     case "cursors":
       return {
         cause: `it has reached the limit of ${countOf(limit.value, "key")} with waiting events`,
-        remedy: `${fix}, or remove the events of some keys with \`mosaik queues remove --key\``,
+        remedy: `${fix}, or remove the events of some keys with \`mosaik queues remove NAME --key KEY\``,
       };
     case "cursorOverflows":
       return {
