@@ -66,7 +66,9 @@ function faultsOfTables(some: readonly Table[]): Promise<string[]> {
   return findAll(some, async ([line, ...shown]) => {
     const screen = screenOf(await stage.type(line));
     for (const word of screen.split(/\s+/)) printed.add(word);
-    const absent = shown.filter((text) => !showsWhole(screen, text)).map((text) => `lacks ${text} in:\n${screen}`);
+    const absent = shown
+      .filter((text) => !showsWhole(screen, text))
+      .map((text) => `lacks ${text} in:\n${screen}`);
     const errors = screen.match(/^error\[.*/gm) ?? [];
     return [...errors, ...absent, ...faultsOfScreen(screen)].map((fault) => `${line}: ${fault}`);
   });
